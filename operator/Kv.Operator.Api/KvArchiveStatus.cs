@@ -38,6 +38,12 @@ public sealed class KvArchiveStatus : ApiModel
     [Description("True if the archive says that a standby has taken over. The archiver then deletes nothing.")]
     public bool? Replaced { get; set; }
 
+    [Description("Time when the operator first saw that.")]
+    public DateTime? ReplacedAt { get; set; }
+
+    [Description("ID of the cluster that has taken over, if its mark proves that. This cluster then stops.")]
+    public string? ReplacedBy { get; set; }
+
     [ItemsMaximum(KvOldKeyStatus.CountMax)]
     [Description("The keys that were removed from the recipients, but that older moments still need.")]
     public IList<KvOldKeyStatus>? OldKeys { get; set; }

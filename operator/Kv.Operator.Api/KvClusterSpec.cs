@@ -75,7 +75,7 @@ public sealed class KvClusterSpec : ApiModel
 
     [Description(
         "Makes a new cluster a standby, which follows another cluster's archive and serves no clients. Only a " +
-        "KvRestore promotes it. This field never stops a cluster that has formed.")]
+        "KvRestore promotes it. This field never stops a cluster that serves, unless a standby has replaced it.")]
     public StandbySpec? Standby { get; set; }
 
     [Description("Tuning options for kv-node. Changing an option restarts the members one at a time.")]

@@ -6,8 +6,12 @@ namespace Kv.Operator.Api;
 
 public sealed class StandbySpec : ApiModel
 {
+    public const int DefaultLeaseWaitSeconds = 300;
+
     [Required]
-    [Description("The destination of the source's archive. To follow it, the credentials need only list and read.")]
+    [Description(
+        "The destination of the source's archive. To follow it, the credentials need only list and read. To stop " +
+        "the source after a promotion, they must also write below replaced/.")]
     public SnapshotDestination Destination { get; set; } = new();
 
     [Pattern(Patterns.ClusterName)]
@@ -41,9 +45,16 @@ public sealed class StandbySpec : ApiModel
     [Pattern("^[1-9a-f][0-9a-f]*$")]
     [Length(1, 16)]
     [Description(
-        "ID of a deleted cluster of this name, whose volumes are set aside and kept. The volumes of any other " +
-        "cluster are resumed instead of starting a standby.")]
+        "ID of the cluster that gives way to the standby. Its volumes are kept. That is this cluster itself, once it " +
+        "is replaced or hibernated, or a deleted cluster of this name.")]
     public string? SetAside { get; set; }
+
+    [RangeMinimum(0)]
+    [RangeMaximum(86400)]
+    [Description(
+        "After a switchover, each lease lasts at least this long, so that its client can move. A renewal returns it " +
+        "to its own TTL. Defaults to 300.")]
+    public int? LeaseWaitSeconds { get; set; }
 }
 
 public sealed class StandbyOrigin : ApiModel
@@ -72,6 +83,9 @@ public sealed class KvStandbyStatus : ApiModel
 
     [Description("Whether the standby's data has authentication enabled.")]
     public bool? AuthEnabled { get; set; }
+
+    [Description("Hash of the names and permissions of the source's KvUsers.")]
+    public string? Users { get; set; }
 
     [Description("The timeline that the standby follows.")]
     public int? Timeline { get; set; }

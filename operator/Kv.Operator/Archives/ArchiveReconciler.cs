@@ -68,7 +68,11 @@ public sealed class ArchiveReconciler(
             return null;
         var layout = new ClusterLayout(cluster, defaults);
         if (layout.IsStandby)
+        {
+            await StopAsync(layout, cancellationToken);
             return null; // Its own archive begins when it gets a cluster ID.
+        }
+
         if (layout.ArchiveDestination is not null && cluster.Status.Archive is null)
         {
             // Write status.archive before creating the pod. If spec.archive is removed later, the status shows that
@@ -103,6 +107,15 @@ public sealed class ArchiveReconciler(
         return pause;
     }
 
+    /// <summary>Ends the archiving of a former source.</summary>
+    private async Task StopAsync(ClusterLayout layout, CancellationToken cancellationToken)
+    {
+        if (layout.Cluster.Status.Archive is null)
+            return;
+        await _pods.StopAsync(layout, cancellationToken);
+        await SaveAsync(layout.Cluster, status: null, [], cancellationToken);
+    }
+
     private bool StillHolds(WorkingArchiver known, ClusterLayout layout)
     {
         V1KvCluster cluster = layout.Cluster;
@@ -131,6 +144,7 @@ public sealed class ArchiveReconciler(
         V1KvCluster cluster = layout.Cluster;
         ArchiverReport? ofPredecessor = await AskPredecessorAsync(layout, kept, cancellationToken);
         KvArchiveStatus status = Merge(Rebind(cluster, report, keys), keys.Narrow(ofPredecessor ?? report));
+        NoteMark(cluster, status, ofPredecessor ?? report);
         Verdict verdict = Assess(cluster, report, kept.Problem, status.Until);
         if (verdict.IsTrue)
             verdict = Qualify(verdict.Message, status, keys);
@@ -208,7 +222,8 @@ public sealed class ArchiveReconciler(
         static DateTime? Ceiling(DateTime? time) => time is { } known ? Floor(known).AddSeconds(1) : null;
         bool isRecent =
             (clock.GetUtcNow().UtcDateTime - status.Until)?.Duration() < ReportInterval && status.Until > status.From;
-        if (status.Timeline != report.Timeline || !isRecent)
+        bool isAwaited = report.ReplacedBy is not null && report.UntilRevision != status.UntilRevision;
+        if (status.Timeline != report.Timeline || !isRecent || isAwaited)
             (status.Until, status.UntilRevision) = (Floor(until), report.UntilRevision);
         (status.Timeline, status.From, status.FromRevision) =
             (report.Timeline, Ceiling(report.From), report.FromRevision);
@@ -217,9 +232,19 @@ public sealed class ArchiveReconciler(
         foreach (KvTimelineStatus each in earlier)
             (each.From, each.Until) = (Ceiling(each.From), Floor(each.Until ?? until));
         status.EarlierTimelines = earlier.Length > 0 ? earlier : null;
-        status.Replaced = (report.Replaced ?? status.Replaced) == true ? true : null;
         status.GapEndedAt = report.GapEnded is { } gap ? Floor(gap) : status.GapEndedAt;
         return status;
+    }
+
+    /// <summary>An archiver looks for the mark even before a member has answered it.</summary>
+    private void NoteMark(V1KvCluster cluster, KvArchiveStatus status, ArchiverReport? report)
+    {
+        bool isOfAnother = report?.ClusterId is { } id && id != cluster.Status.ClusterId;
+        if (report?.Replaced is not { } isReplaced || isOfAnother)
+            return;
+        status.Replaced = isReplaced ? true : null;
+        status.ReplacedAt = isReplaced ? status.ReplacedAt ?? clock.GetUtcNow().UtcDateTime : null;
+        status.ReplacedBy = report.ReplacedBy;
     }
 
     private Verdict Assess(V1KvCluster cluster, ArchiverReport? report, Problem? ofPod, DateTime? until)

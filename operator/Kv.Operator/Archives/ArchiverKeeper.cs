@@ -21,7 +21,7 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
     {
         if (layout.ArchiveDestination is null || HasSlept(layout))
         {
-            await _pods.StopAsync(layout, ArchiverPod.LabelOf(layout), token);
+            await StopAsync(layout, token);
             return new KeptPod();
         }
 
@@ -32,6 +32,9 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
             return new KeptPod { Current = ToolPodKeeper.LiveOf(layout, pods).FirstOrDefault() };
         return await _pods.KeepAsync(layout, await DescribeAsync(layout, pods, token), pods, token);
     }
+
+    public Task StopAsync(ClusterLayout layout, CancellationToken token) =>
+        _pods.StopAsync(layout, ArchiverPod.LabelOf(layout), token);
 
     /// <summary>Stops the earlier archiver as soon as the current one has written. An image that does not report that
     /// need only have opened the archive.</summary>

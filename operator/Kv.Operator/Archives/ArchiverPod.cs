@@ -73,7 +73,7 @@ public static class ArchiverPod
             "archive", "run",
             .. ClusterFlags(layout),
             $"--to={SnapshotStorage.ArchiveUrlOf(layout, layout.ArchiveDestination!)}",
-            $"--owner={layout.Uid}",
+            $"--owner={layout.ArchiveOwner}",
             $"--interval={spec.IntervalSeconds}s",
             $"--keep-for={Minutes(keepFor)}",
             $"--base-interval={Minutes(DurationText.Parse(spec.BaseEvery))}",

@@ -52,6 +52,10 @@ public sealed record ArchiverReport
     /// <summary>Null until the archiver has looked for the mark.</summary>
     public bool? Replaced { get; init; }
 
+    /// <summary>The ID of the cluster that has taken over. Null for the mark of an earlier release, and for one that
+    /// was not signed with the archive's key.</summary>
+    public string? ReplacedBy { get; init; }
+
     /// <summary>Whether the archiver archives this cluster, and knows of no problem.</summary>
     public bool IsWell(V1KvCluster cluster) => ClusterId == cluster.Status.ClusterId &&
         this is { Until: not null, Problem: null, UpkeepProblem: null, ClockProblem: null };

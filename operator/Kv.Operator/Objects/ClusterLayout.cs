@@ -85,6 +85,8 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
     /// <summary>Whether the cluster is a standby, or is being promoted.</summary>
     public bool IsStandby => IsStandbyCluster(cluster);
 
+    public int LeaseWaitSeconds => Spec.Standby?.LeaseWaitSeconds ?? StandbySpec.DefaultLeaseWaitSeconds;
+
     public bool HasClientTls => TlsState.Client.HasCertificates;
 
     public bool HasPeerTls => TlsState.Peer.HasCertificates;
@@ -115,6 +117,10 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
     /// <summary>Null if the cluster has no archive, or no destination for it.</summary>
     public SnapshotDestination? ArchiveDestination =>
         Spec.Archive is { } archive ? archive.Destination ?? Spec.Snapshots?.Destination : null;
+
+    /// <summary>Links the archive's timelines across restores. A cluster that has been a standby in between begins a
+    /// new line, so its retention spares the writes of the old one, and the old one's mark does not stop it.</summary>
+    public string ArchiveOwner => cluster.Status?.SetAside is { } id ? $"{Uid}-{id}" : Uid;
 
     /// <summary>The Secret with the private key for the cluster's own archive.</summary>
     public string ArchiveIdentitySecret => Spec.Archive?.IdentitySecret ?? IdentitySecret;

@@ -10,7 +10,9 @@ namespace Kv.Operator.Objects;
 public static class VolumePreparation
 {
     public const string DetachContainer = "detach";
+    public const string PromoteContainer = "restore";
 
+    private const string MessageFile = "/dev/termination-log";
     private const string SnapshotVolume = "snapshot";
     private const string SnapshotFolder = "/snapshot";
     private const string UsualLog = $"{MemberPod.DataDirectory}/member/wal";
@@ -57,8 +59,11 @@ public static class VolumePreparation
         string[] how = recovery.Seal is { } seal
             ? [$"--seal={seal}"]
             : ["--force", $"--bump-revision={SnapshotSource.DefaultBump}", "--mark-compacted"];
-        V1Container step = Add(pod, "restore", ["archive", "promote", .. how, .. MemberFlags(layout, recovery.Member)]);
-        step.Env = [.. step.Env!, .. RootLogin(layout), .. FloorOf(recovery.NewRevision)];
+        string[] command =
+            ["archive", "promote", .. how, .. MemberFlags(layout, recovery.Member), $"--message-file={MessageFile}"];
+        V1Container step = Add(pod, PromoteContainer, [.. command]);
+        V1EnvVar[] ofSwitchover = recovery.Seal is null ? [] : SwitchoverVariables(layout);
+        step.Env = [.. step.Env!, .. RootLogin(layout), .. FloorOf(recovery.NewRevision), .. ofSwitchover];
         PlaceLog(pod);
     }
 
@@ -177,6 +182,13 @@ public static class VolumePreparation
         layout.IsAuthManaged && LoginSecret.OfOperator(layout) is { } login
             ? login.Variables("KV_RESTORE_ROOT_USER", "KV_RESTORE_ROOT_PASSWORD", isOptional: false)
             : [];
+
+    /// <summary>These are not flags, because the image of an earlier release would reject those.</summary>
+    private static V1EnvVar[] SwitchoverVariables(ClusterLayout layout) =>
+    [
+        new() { Name = "KV_PROMOTE_SEALED", Value = "true" },
+        new() { Name = "KV_PROMOTE_LEASE_WAIT", Value = $"{layout.LeaseWaitSeconds}s" },
+    ];
 
     private static V1EnvVar[] FloorOf(long revision) => revision > 0
         ? [new V1EnvVar { Name = RevisionFloor.Variable, Value = revision.ToString(CultureInfo.InvariantCulture) }]

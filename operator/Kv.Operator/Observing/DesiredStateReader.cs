@@ -17,7 +17,7 @@ public static class DesiredStateReader
         string? problem = ProblemOf(layout);
         DefragmentationSpec defragmentation = spec.Defragmentation ?? new DefragmentationSpec();
         SchedulingSpec scheduling = spec.Scheduling ?? new SchedulingSpec();
-        return new DesiredCluster
+        var desired = new DesiredCluster
         {
             Name = layout.Name,
             Replicas = spec.Replicas,
@@ -48,10 +48,6 @@ public static class DesiredStateReader
             IgnoresOldVolumes = spec.Storage.ResumeFrom == "None",
             TakesCopies = spec.Storage.ResumeFrom == StorageSpec.Copy,
             HasBootstrap = spec.Bootstrap is not null,
-            IsStandby = layout.IsStandby,
-            SetAside = StatusRecord.ParseId(spec.Standby?.SetAside),
-            Seal = layout.Cluster.Status?.Seal is { Step: SealStep.Sealing or SealStep.Sealed } seal ? seal.Id : null,
-            IsReplaced = layout.Cluster.Status?.Archive?.Replaced == true,
             SpreadsOverNodes = scheduling is { Affinity: null, NodeSpread: not SpreadRule.Off },
             SpreadsOverZones = scheduling is { Affinity: null, ZoneSpread: not SpreadRule.Off },
             NeedsOwnNodes = scheduling.NodeSpread == SpreadRule.Required,
@@ -60,6 +56,36 @@ public static class DesiredStateReader
                 NodeTimeout = SecondsOf(spec.Repair?.NodeTimeoutSeconds) ?? times.NodeTimeout,
                 MoveAfter = SecondsOf(spec.Repair?.MoveAfterSeconds) ?? times.MoveAfter,
             },
+        };
+        return AddSite(desired, layout);
+    }
+
+    /// <summary>Adds the cluster's part in a pair of sites.</summary>
+    private static DesiredCluster AddSite(DesiredCluster desired, ClusterLayout layout)
+    {
+        KvClusterStatus status = layout.Cluster.Status ?? new KvClusterStatus();
+        string? seal = status.Seal is { Step: SealStep.Sealing or SealStep.Sealed } ? status.Seal.Id : null;
+        Replacement? replacement = status is { ClusterId: not null, Archive: { Replaced: true } archive }
+            ? new(StatusRecord.ToTime(archive.ReplacedAt) ?? DateTimeOffset.UnixEpoch, archive.UntilRevision ?? 0)
+            : null;
+
+        // An ID is never used twice, and no manifest can stop a cluster that clients still rely on.
+        bool namesItself = status.ClusterId is not null && status.ClusterId == layout.Spec.Standby?.SetAside;
+        bool becomesStandby = namesItself && (replacement is not null || desired.IsHibernated);
+
+        // A person who lifts the seal wants the cluster to serve again.
+        bool isStoppedByMark = replacement is not null && status.Archive?.ReplacedBy is not null && seal is not null;
+        bool stopsItself = !desired.IsHibernated && (isStoppedByMark || becomesStandby);
+        return desired with
+        {
+            IsStandby = layout.IsStandby,
+            SetAside = StatusRecord.ParseId(layout.Spec.Standby?.SetAside),
+            Seal = seal,
+            Replacement = replacement,
+            BecomesStandby = becomesStandby,
+            StopsItself = stopsItself,
+            IsHibernated = desired.IsHibernated || stopsItself,
+            WhyNoLastSnapshot = stopsItself ? "a standby has replaced the cluster" : desired.WhyNoLastSnapshot,
         };
     }
 

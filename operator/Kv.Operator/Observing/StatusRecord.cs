@@ -11,6 +11,7 @@ public static class StatusRecord
     public static ClusterRecord Read(KvClusterStatus status) => new()
     {
         ClusterId = ParseId(status.ClusterId),
+        SetAside = ParseId(status.SetAside),
         NextSerial = status.NextMember ?? 0,
         CompactedAt = ToTime(status.CompactedAt),
         CompactedRevision = status.CompactedRevision ?? 0,
@@ -44,6 +45,7 @@ public static class StatusRecord
     public static void Write(ClusterRecord record, KvClusterStatus status)
     {
         status.ClusterId = record.ClusterId == 0 ? null : FormatId(record.ClusterId);
+        status.SetAside = record.SetAside == 0 ? null : FormatId(record.SetAside);
         status.NextMember = record.NextSerial;
         status.CompactedAt = record.CompactedAt?.UtcDateTime;
         status.CompactedRevision = record.CompactedRevision == 0 ? null : record.CompactedRevision;

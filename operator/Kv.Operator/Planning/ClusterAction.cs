@@ -100,8 +100,25 @@ public abstract record ClusterAction(string Why)
     /// <summary>Clears the record, so that it is rebuilt from restored volumes.</summary>
     public sealed record ForgetCluster(string Why) : ClusterAction(Why)
     {
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) => record.WithoutCluster();
+    }
+
+    /// <summary>Gives up the stopped members of a former source. That counts as a recovery, whose number their volumes
+    /// get, so a KvRestore can return to them.</summary>
+    public sealed record BecomeStandby(int Recovery, string Why) : ClusterAction(Why)
+    {
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
-            new() { NextSerial = record.NextSerial, AdoptedAt = record.AdoptedAt, LastRecovery = record.LastRecovery };
+            record.WithoutCluster() with
+            {
+                SetAside = record.ClusterId,
+                LastRecovery = new PastRecovery("spec.standby.setAside", Recovery)
+                {
+                    NewRevision = record.LastRecovery?.NewRevision ?? 0,
+                    StartedAt = now,
+                    EndedAt = now,
+                    Outcome = Why,
+                },
+            };
     }
 
     public sealed record EndAdoption(string Why) : ClusterAction(Why)
@@ -404,6 +421,9 @@ public abstract record ClusterAction(string Why)
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
             record.Change(Member, member => member with { DefragmentedAt = now });
     }
+
+    /// <summary>Lifts the seal under which a promoted standby has started.</summary>
+    public sealed record LiftSeal(string Id, string Why) : ClusterAction(Why);
 
     public sealed record Disarm(ulong MemberId, AlarmKind Kind, string Why) : ClusterAction(Why);
 }

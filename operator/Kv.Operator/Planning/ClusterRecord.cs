@@ -51,6 +51,9 @@ public sealed record ClusterRecord
     /// <summary>Null while the cluster is awake.</summary>
     public HibernationRecord? Hibernation { get; init; }
 
+    /// <summary>The ID that the cluster had when it last became a standby; 0 if it never has.</summary>
+    public ulong SetAside { get; init; }
+
     public MemberRecord? Find(string name) => Members.FirstOrDefault(member => member.Name == name);
 
     /// <summary>Returns a copy with this member replaced, or appended if it is new.</summary>
@@ -60,6 +63,10 @@ public sealed record ClusterRecord
             ? [.. Members, changed]
             : [.. Members.Select(member => member.Name == changed.Name ? changed : member)],
     };
+
+    /// <summary>What outlives the members and their ID.</summary>
+    public ClusterRecord WithoutCluster() =>
+        new() { NextSerial = NextSerial, AdoptedAt = AdoptedAt, LastRecovery = LastRecovery, SetAside = SetAside };
 
     /// <summary>Clears the rolling update's saved membership. Call it before the operator itself changes the
     /// membership.</summary>

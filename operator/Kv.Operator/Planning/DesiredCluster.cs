@@ -38,14 +38,20 @@ public sealed record DesiredCluster
 
     public bool IsStandby { get; init; }
 
-    /// <summary>The deleted cluster whose volumes a standby does not resume; 0 for none.</summary>
+    /// <summary>The cluster whose volumes a standby keeps, but does not use; 0 for none.</summary>
     public ulong SetAside { get; init; }
 
     /// <summary>The ID of the seal that the cluster has or is getting; null for none.</summary>
     public string? Seal { get; init; }
 
-    /// <summary>Whether the archive says that a standby has taken over.</summary>
-    public bool IsReplaced { get; init; }
+    /// <summary>Null unless the archive says that a standby has taken over.</summary>
+    public Replacement? Replacement { get; init; }
+
+    /// <summary>Whether the members hibernate because of that, although spec.hibernated does not ask for it.</summary>
+    public bool StopsItself { get; init; }
+
+    /// <summary>Whether a cluster that no longer serves is to give up its members, and become a standby.</summary>
+    public bool BecomesStandby { get; init; }
 
     /// <summary>Whether the operator may move members so that fewer share a node.</summary>
     public bool SpreadsOverNodes { get; init; }
@@ -58,6 +64,7 @@ public sealed record DesiredCluster
 
     public bool IsPaused { get; init; }
 
+    /// <summary>Whether the members must stop, because of spec.hibernated or <see cref="StopsItself"/>.</summary>
     public bool IsHibernated { get; init; }
 
     /// <summary>Why no snapshot precedes hibernation; null if one does.</summary>

@@ -52,6 +52,10 @@ public sealed class PlanContext
     public bool IsReplacing =>
         !IsComplete && (Observed.Record.ReplacingSince is not null || Members.Any(member => member.HasFailed));
 
+    /// <summary>The leader's status; null unless it is healthy. Another member may be behind.</summary>
+    public ObservedMemberStatus? LeaderAnswer =>
+        Members.FirstOrDefault(member => member is { IsLeader: true, IsHealthy: true })?.Answer;
+
     public MemberEntry? Learner => Observed.Members?.FirstOrDefault(entry => entry.IsLearner);
 
     /// <summary>Whether an etcd cluster is being adopted and may still have original members.</summary>

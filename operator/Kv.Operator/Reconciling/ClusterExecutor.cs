@@ -115,6 +115,8 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
             ClusterAction.Compact => CompactAsync(PreferredEndpoint(), observation, state, cancellationToken),
             ClusterAction.Defragment shorten =>
                 calls.DefragmentAsync(EndpointOf(observation, shorten.Member), cancellationToken),
+            ClusterAction.LiftSeal lift =>
+                calls.SealAsync(PreferredEndpoint(), lift.Id, isSealed: false, cancellationToken),
             ClusterAction.Disarm disarm =>
                 calls.DisarmAsync(
                     PreferredEndpoint(), new ObservedAlarm(disarm.MemberId, disarm.Kind), cancellationToken),

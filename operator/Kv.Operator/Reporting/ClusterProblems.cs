@@ -74,11 +74,16 @@ internal static class ClusterProblems
         bool isMeantToServe = context is { HasFormed: true, Desired: { IsDeleting: false, Problem: null } } &&
             StatusReport.SleepOf(context) is null;
         if (!isMeantToServe)
-            return From(TemplateRules.ReportFailure(context));
+        {
+            return From(
+                TemplateRules.ReportFailure(context),
+                context.Desired.StopsItself ? SourceRules.Report(context) : null);
+        }
 
         return From(
             TemplateRules.ReportFailure(context),
-            SiteRules.Report(context),
+            SourceRules.Report(context),
+            PromotionRules.Report(context),
             AlarmRules.IsMakingRoom(context) ? null : AlarmRules.ReportFull(context),
             VersionRules.Refuse(context),
             UpgradeRules.TakeSnapshot(context),

@@ -67,6 +67,8 @@ public static class EventReasons
         ClusterAction.Compact => "Compact",
         ClusterAction.Defragment => "Defragment",
         ClusterAction.Disarm => "Disarm",
+        ClusterAction.LiftSeal => "LiftSeal",
+        ClusterAction.BecomeStandby => "BecomeStandby",
         _ => throw new UnreachableException($"{action} has no event reason."),
     };
 }

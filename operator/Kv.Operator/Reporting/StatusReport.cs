@@ -61,12 +61,26 @@ public static class StatusReport
         status.Operation = OperationOf(step, status.Operation, observation.Observed.Now);
         Conditions.Write(layout, context, step, Exposure.Of(layout, observation), status);
         AccessConditions.Write(layout, observation, step, status);
+        if (step.Action is ClusterAction.BecomeStandby)
+            ForgetSource(status);
         return status;
     }
 
     /// <summary>Whether the next status has a larger default quota than the one that the plan was made with.</summary>
     public static bool RaisesQuota(ClusterLayout layout, Observation observation) =>
         QuotaOf(layout, observation, layout.Cluster.Status?.DefaultQuota) > layout.QuotaBytes;
+
+    /// <summary>Drops what was true of the source. The write that gives up its members does this, so that neither its
+    /// seal nor its mark can stop the cluster that a later promotion forms.</summary>
+    private static void ForgetSource(KvClusterStatus status)
+    {
+        status.Standby = new KvStandbyStatus();
+        status.Seal = status.Seal?.Id is { } id ? new KvSealStatus { CalledOff = [id] } : null;
+        (status.Settings, status.Version, status.DataVersion) = (null, null, null);
+        status.Auth?.Enabled = null;
+        if (status.Archive is not null)
+            status.Archive = new KvArchiveStatus(); // Its reconciler must still stop the archiver.
+    }
 
     /// <summary>Null if the cluster has not formed, or if no valid spec is known.</summary>
     private static KvSettingsStatus? SettingsOf(ClusterLayout layout, PlanContext context) =>

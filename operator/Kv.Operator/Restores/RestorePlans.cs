@@ -16,6 +16,10 @@ internal static class RestorePlans
     private const string MayKeepRevision =
         " If the members' image is older than KvRestore, the revision may go back. Then restart all clients.";
 
+    private const string SecondWriter =
+        "This cluster is a standby, or has been replaced. If the other site serves, the restore makes a second " +
+        "writer. To rescue the writes that the other site lacks, run kubectl kv lost-writes there instead. ";
+
     public static RestoreStep OfSurvivor(RestoreContext context)
     {
         MemberContext[] fit = RestoreChecks.Survivors(context.View);
@@ -95,6 +99,9 @@ internal static class RestorePlans
     {
         if (RestoreRevision.RefuseTooLow(context, revision) is { } refusal)
             return refusal;
+        bool hasOtherSite = context.Layout.IsStandby || context.View.Desired.Replacement is not null;
+        if (hasOtherSite && context.From.Standby is null)
+            summary = SecondWriter + summary;
         var plan = new KvRestorePlan
         {
             Id = $"plan-{ShortHash.Of($"{context.Restore.Uid()} {context.View.Now.UtcTicks}")}",

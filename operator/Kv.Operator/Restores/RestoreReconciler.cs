@@ -186,6 +186,8 @@ public sealed class RestoreReconciler(
                 : null;
         }
 
+        if (last.IsRestored && Promotions.AwaitWrites(context) is { } waiting)
+            return waiting;
         bool isWanted = RestoreReader.IsConfirmed(restore) && RestoreReader.IsAsked(restore, context.Layout);
         return new RestoreStep(
             last.IsRestored ? RestorePhase.Done : isWanted ? RestorePhase.Failed : RestorePhase.Withdrawn,
@@ -227,15 +229,24 @@ public sealed class RestoreReconciler(
 
     private async Task<RestoreStep> AdmitPromotionAsync(RestoreContext context, CancellationToken token)
     {
-        string member = SiteRules.VolumeOf(context.View)!.Member;
+        string member = StandbyRules.VolumeOf(context.View)!.Member;
         await StatusWriter.SaveAsync(client, context.Layout.Cluster, changed => Note(changed.Status), token);
-        return Promotions.Plan(context, member);
+        return Promotions.AwaitTrials(context) ?? Promotions.Plan(context, member);
 
         void Note(KvClusterStatus status)
         {
+            PromotionMode? mode = context.From.Standby!.Mode;
+            if (mode == PromotionMode.Switchover && status.Standby!.RestoreUid != context.Restore.Uid())
+            {
+                var untried = Verdict.False(Promotions.MemberUntried, Promotions.TrialsBegin);
+                V1Condition condition = StatusWriter.Condition(
+                    context.Layout.Cluster, Promotions.Promotable, untried, context.View.Now.UtcDateTime);
+                status.Conditions =
+                    ConditionList.Replace(status.Conditions, each => each.Type == condition.Type, [condition]);
+            }
+
             status.NextMember = Math.Max(status.NextMember ?? 0, context.View.Desired.SerialOf(member) + 1);
-            status.Standby!.RestoreUid =
-                context.From.Standby!.Mode == PromotionMode.Drill ? null : context.Restore.Uid();
+            status.Standby!.RestoreUid = mode == PromotionMode.Drill ? null : context.Restore.Uid();
         }
     }
 

@@ -4,117 +4,117 @@ using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
-using Kv.Operator.Snapshots;
 using Kv.Operator.ToolPods;
+using Kv.Operator.Volumes;
 
 namespace Kv.Operator.Sites;
 
-/// <summary>Finds out whether a standby's site has the images, volumes and variables that the spec adds to a member.
-/// Only a kubelet can tell, so a pod asks for all of them. Its command does not exist, because a sidecar must not act
-/// on a member that is not there. The standby's pod records a success.</summary>
+/// <summary>Finds out whether a standby's site has a place for every member, and the images, volumes and variables
+/// that the spec adds to them. Only the scheduler and a kubelet can tell, so a <see cref="TrialPod"/> stands in for
+/// each member but the first, all at once. That is repeated after each change, and for each promotion.</summary>
 internal sealed class MemberTrial(IKubernetesClient client, TimeProvider clock)
 {
     public const string Label = "kvoperator.io/standby-trial";
 
-    private const string Passed = "kvoperator.io/tried-template";
     private const string Skip = "kvoperator.io/skip-standby-trial";
-    private const string Command = "/only-a-trial";
 
     private static readonly TimeSpan RetryPause = TimeSpan.FromMinutes(5);
 
-    private enum Stage
-    {
-        Unneeded,
-        Missing,
-        Outdated,
-        Running,
-        Passed,
-    }
+    private readonly ToolPodKeeper _pods = new(client, clock);
 
     public static ToolLabel LabelOf(ClusterLayout layout) => new(Label, layout.Name);
 
     /// <returns>What is known to be missing, or that the trial has not ended; null if it has passed.</returns>
-    public async Task<string?> RunAsync(ClusterLayout layout, V1Pod standby, string member, CancellationToken token)
+    public async Task<string?> RunAsync(
+        ClusterLayout layout, PlanContext view, ReportingStandby standby, CancellationToken token)
     {
-        string hash = MemberPod.HashOf(layout);
-        V1Pod? trial = await client.GetAsync<V1Pod>(NameOf(layout), layout.Namespace, token);
-        Stage stage = StageOf(layout, standby, trial, hash);
-        if (stage == Stage.Passed)
+        string[] names = NamesOf(layout);
+        string? promotion = layout.Cluster.Status.Standby?.RestoreUid;
+        var record = new TrialRecord(
+            standby.Pod, "template", ShortHash.Of($"{MemberPod.HashOf(layout)} {names.Length} {promotion}"));
+        if (record.HasPassed || names.Length == 0)
         {
-            V1Pod marked = KubernetesJson.Clone(standby);
-            marked.SetAnnotation(Passed, hash);
-            await client.PatchAsync(standby, marked, token);
+            await _pods.StopAsync(layout, LabelOf(layout), token);
+            return null;
         }
 
-        if (stage != Stage.Running && trial is not null && trial.IsOwnedBy(layout.Cluster))
-            await client.DeleteAsync(trial, token);
-        if (stage is Stage.Unneeded or Stage.Passed)
-            return null;
+        V1Pod[] found = await _pods.ListAsync(layout, LabelOf(layout), token);
+        V1Pod[] live = ToolPodKeeper.LiveOf(layout, found);
+        V1Pod[] current = [.. live.Where(pod => IsCurrent(pod, record.Hash))];
+        foreach (V1Pod outdated in live.Except(current))
+            await client.DeleteAsync(outdated, token);
 
-        string? cause = trial is null
-            ? await JobRunner.RefusalOfAsync(client.CreateAsync(
-                Build(layout, member, hash), OwnWrites.Real, token))
-            : PullError.Of(trial) ?? CauseOf(trial.Status);
-        return $"The pod {NameOf(layout)} tries the members' images, volumes and variables, and has not started: " +
-            $"{cause?.TrimEnd('.') ?? "if that lasts, read its events"}. To do without it, set the annotation " +
-            $"{Skip}=true.";
+        // A pod that is ending still holds its place and its share of a quota.
+        if (found.Length > current.Length)
+            return Describe(names[0], cause: null);
+        if (names.Except(current.Select(pod => pod.Name())).ToArray() is [_, ..] missing)
+            return await CreateAsync(layout, view, standby.Member, missing, record.Hash, token);
+        if (Array.Find(current, pod => !HasPassed(pod, layout)) is { } waiting)
+            return Describe(waiting.Name(), PullError.Of(waiting) ?? CauseOf(waiting.Status));
+
+        await record.NotePassAsync(client, token);
+        await _pods.StopAsync(layout, LabelOf(layout), token);
+        return null;
     }
 
-    private static string NameOf(ClusterLayout layout) => $"{layout.Name}-standby-trial";
-
-    private Stage StageOf(ClusterLayout layout, V1Pod standby, V1Pod? trial, string hash)
+    private static string[] NamesOf(ClusterLayout layout)
     {
-        bool isSkipped = layout.Cluster.GetAnnotation(Skip) == "true";
-        if (isSkipped || !HasAdditions(layout.Spec) || standby.GetAnnotation(Passed) == hash)
-            return Stage.Unneeded;
-        if (trial is null)
-            return Stage.Missing;
-        if (trial.GetAnnotation(Names.TemplateHash) != hash)
-            return Stage.Outdated;
-        if (HasPassed(trial))
-            return Stage.Passed;
+        if (layout.Cluster.GetAnnotation(Skip) == "true")
+            return [];
+        int count = Math.Max(layout.Spec.Replicas - 1, HasAdditions(layout.Spec) ? 1 : 0);
+        string first = $"{layout.Name}-standby-trial";
+        return [.. Enumerable.Range(1, count).Select(number => number == 1 ? first : $"{first}-{number}")];
+    }
 
+    private static string Describe(string pod, string? cause) =>
+        $"The pod {pod} tries a member's place, images, volumes and variables, and has not started: " +
+        $"{cause?.TrimEnd('.') ?? "if that lasts, read its events"}. To do without it, set the annotation {Skip}=true.";
+
+    private async Task<string> CreateAsync(
+        ClusterLayout layout, PlanContext view, string member, string[] names, string hash, CancellationToken token)
+    {
+        V1Pod real = MemberPod.Build(layout, member, PodStart.Succeed, "", isServing: false);
+        real = await new DefaultMemory(client).AddAsync(real, layout, view.Observed.Volumes, token);
+        foreach (string name in names)
+        {
+            try
+            {
+                V1Pod trial = TrialPod.Build(layout, KubernetesJson.Clone(real), name, hash);
+                await client.CreateAsync(trial, OwnWrites.Real, token);
+            }
+            catch (KubernetesException refused) when (refused.IsRefusal || refused.IsAlreadyExists)
+            {
+                return Describe(name, $"the API server rejects it: {refused.Status.Message}");
+            }
+        }
+
+        return Describe(names[0], cause: null);
+    }
+
+    // A kubelet may have rejected or evicted the pod for a reason that has passed.
+    private bool IsCurrent(V1Pod trial, string hash)
+    {
         TimeSpan? age = clock.GetUtcNow().UtcDateTime - trial.CreationTimestamp();
-        return trial.Status.Phase == "Failed" && age > RetryPause ? Stage.Outdated : Stage.Running;
+        bool isRetryDue = trial.Status.Phase == "Failed" && age > RetryPause;
+        return trial.GetAnnotation(Names.TemplateHash) == hash && !isRetryDue;
     }
 
     private static bool HasAdditions(KvClusterSpec spec) => spec is { Env.Count: > 0 } or { Auth.Jwt: not null } ||
         spec.Pod is { Containers.Count: > 0 } or { InitContainers.Count: > 0 } or { Volumes.Count: > 0 };
 
-    private static bool HasPassed(V1Pod trial) => trial.Status.ContainerStatuses is [_, ..] all && all.All(HasPassed);
+    // Without additions, the standby's own pod has shown all but the place.
+    private static bool HasPassed(V1Pod trial, ClusterLayout layout) => HasAdditions(layout.Spec)
+        ? trial.Status.ContainerStatuses is [_, ..] all && all.All(HasPassed)
+        : trial.Spec.NodeName is { Length: > 0 } && trial.Status.Phase != "Failed";
 
     // The runtime looks for the command once it has the image, the mounts and the variables. containerd has given the
     // container an ID by then, but CRI-O has not.
     private static bool HasPassed(V1ContainerStatus container) => container.ContainerID is { Length: > 0 } ||
-        container.State?.Waiting?.Message?.Contains(Command, StringComparison.Ordinal) == true;
+        container.State?.Waiting?.Message?.Contains(TrialPod.Command, StringComparison.Ordinal) == true;
 
     private static string? CauseOf(V1PodStatus? status) => (status?.ContainerStatuses ?? [])
         .Where(each => !HasPassed(each)).Select(each => each.State?.Waiting?.Message).Append(status?.Message)
         .Concat(status?.Conditions?.Where(each => each.Type is "PodScheduled" or "Initialized")
             .Select(each => each.Message) ?? [])
         .FirstOrDefault(each => !string.IsNullOrEmpty(each));
-
-    internal static V1Pod Build(ClusterLayout layout, string member, string hash)
-    {
-        V1PodSpec real = MemberPod.Build(layout, member, PodStart.Succeed, "", isServing: false).Spec;
-        V1Pod pod = ToolPod.Of(layout, ToolPod.Template(layout, LabelOf(layout), serviceAccount: null));
-        pod.Metadata.Name = NameOf(layout);
-        pod.SetAnnotation(Names.TemplateHash, hash);
-        pod.Spec.ServiceAccountName = real.ServiceAccountName;
-        pod.Spec.Volumes = [.. real.Volumes!.Select(each =>
-            each.Name is "data" or "log" ? new V1Volume { Name = each.Name, EmptyDir = new() } : each)];
-        pod.Spec.Containers = [.. real.Containers!.Concat(real.InitContainers ?? []).Select(each => new V1Container
-        {
-            Name = each.Name,
-            Image = each.Image,
-            ImagePullPolicy = each.ImagePullPolicy,
-            Command = [Command],
-            Env = each.Env,
-            EnvFrom = each.EnvFrom,
-            VolumeMounts = each.VolumeMounts,
-            SecurityContext = each.SecurityContext,
-            Resources = each.Resources,
-        })];
-        return pod;
-    }
 }

@@ -4,7 +4,9 @@ using Kv.Kubernetes;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
+using Kv.Operator.Planning.Rules;
 using Kv.Operator.Restores;
+using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Sites;
 
@@ -26,56 +28,115 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
                 : Verdict.Unknown("Starting", "It is not known what a promotion would lack.");
         }
 
-        StandbyStatus data = standby.Data;
-        if (data.Revision is null || data.State is StandbyState.VolumeDamaged or StandbyState.HashMismatch)
-            lacks.Add(new Problem("NoData", "The standby has no sound data."));
-        if (layout.Cluster.Status.Phase != nameof(ProgressReason.Standby))
-            lacks.Add(new Problem("NotAllowed", layout.Cluster.Status.Message ?? ""));
-        if (view.Desired.IsHibernated)
-            lacks.Add(new Problem("NotAllowed", "spec.hibernated would stop the promoted cluster."));
-        if (await TryMemberAsync(layout, view, standby, token) is { } ofMember)
-            lacks.Add(ofMember);
-        if (data.LacksRoom || data.DbSize >= layout.QuotaBytes)
-            lacks.Add(new("NoSpace", "The data leaves no room. Raise spec.storage.size or spec.storage.quota."));
-        if (await FindMissingUsersAsync(layout, data, token) is { } ofUsers)
-            lacks.Add(ofUsers);
+        lacks.AddRange(LacksOf(layout, view, standby.Data));
+        lacks.AddRange(await ReadLacksAsync(layout, view, standby, token));
 
-        string warnings = await WarningsAsync(layout, data, token);
-        if (lacks is [var first, ..])
-            return Verdict.False(first.Reason, string.Join(' ', lacks.Select(each => each.Message)) + warnings);
-        string reason = warnings.Length > 0 ? "WithWarnings" : "Prepared";
-        return Verdict.True(reason, $"The standby can be promoted.{warnings}");
+        // These come last. A switchover waits for them, but only if nothing else is missing.
+        if (await new MemberTrial(client, clock).RunAsync(layout, view, standby, token) is { } ofMember)
+            lacks.Add(new Problem(Promotions.MemberUntried, ofMember));
+        if (await new BucketTrials(client, clock).TryArchiveAsync(layout, standby.Pod, token) is { } ofArchive)
+            lacks.Add(new Problem(Promotions.ArchiveUntried, ofArchive));
+
+        List<string> warnings = await WarningsAsync(layout, standby, token);
+        return lacks is [var first, ..]
+            ? Verdict.False(first.Reason, string.Join(' ', lacks.Select(each => each.Message).Concat(warnings)))
+            : Verdict.True(
+                warnings.Count > 0 ? "WithWarnings" : "Prepared",
+                string.Join(' ', warnings.Prepend("The standby can be promoted.")));
     }
 
-    private async Task<Problem?> TryMemberAsync(
+    private static IEnumerable<Problem> LacksOf(ClusterLayout layout, PlanContext view, StandbyStatus data)
+    {
+        if (data.Revision is null || data.State is StandbyState.VolumeDamaged or StandbyState.HashMismatch)
+            yield return new Problem("NoData", "The standby has no sound data.");
+        if (layout.Cluster.Status.Phase != nameof(ProgressReason.Standby))
+            yield return new Problem("NotAllowed", layout.Cluster.Status.Message ?? "");
+        if (view.Desired.IsHibernated)
+            yield return new Problem("NotAllowed", "spec.hibernated would stop the promoted cluster.");
+        if (data.LacksRoom || data.DbSize >= layout.QuotaBytes)
+            yield return new("NoSpace", "The data leaves no room. Raise spec.storage.size or spec.storage.quota.");
+
+        bool isEncrypted = data.IsEncrypted ?? layout.Spec.Standby?.Destination.Encryption is not null;
+        if (isEncrypted && PlainDestinationsOf(layout.Spec) is [_, ..] plain)
+        {
+            yield return new Problem(
+                "NotEncrypted",
+                "The source encrypts its archive, but this site would store values and password hashes in plain " +
+                $"text. Add encryption to {string.Join(" and ", plain)}.");
+        }
+    }
+
+    private static string[] PlainDestinationsOf(KvClusterSpec spec)
+    {
+        var destinations = new Dictionary<string, SnapshotDestination?>
+        {
+            ["spec.archive.destination"] = spec.Archive?.Destination,
+            ["spec.snapshots.destination"] = spec.Snapshots?.Destination,
+            ["spec.upgrade.destination"] = spec.Upgrade?.Destination,
+        };
+        return [.. destinations.Where(each => each.Value is { Encryption: null }).Select(each => each.Key)];
+    }
+
+    /// <summary>The lacks that only the API server can show.</summary>
+    private async Task<List<Problem>> ReadLacksAsync(
         ClusterLayout layout, PlanContext view, ReportingStandby standby, CancellationToken token)
     {
-        var preparation = new RestorePreparation(client, clock);
-        if (await preparation.TryPodAsync(layout, view, standby.Member, token) is { } refused)
-            return new Problem("NotAllowed", $"The API server would reject a member's pod: {refused.Status.Message}.");
-        string? untried = await new MemberTrial(client, clock).RunAsync(layout, standby.Pod, standby.Member, token);
-        return untried is null ? null : new Problem("MemberUntried", untried);
+        List<Problem> lacks = [];
+        if (await new RestorePreparation(client, clock).TryPodAsync(layout, view, standby.Member, token) is { } refused)
+            lacks.Add(new("NotAllowed", $"The API server would reject a member's pod: {refused.Status.Message}."));
+        string? storageClass = StandbyRules.VolumeOf(view)?.StorageClass;
+        if (await VolumeQuota.FindShortageAsync(client, layout, storageClass, token) is { } shortage)
+            lacks.Add(new Problem("NotAllowed", shortage));
+        if (UserDifferences.Describe(standby.Data, await ListUsersAsync(layout, token)) is { } differences)
+            lacks.Add(new Problem("UsersMissing", differences));
+        return lacks;
     }
 
-    private async Task<Problem?> FindMissingUsersAsync(
-        ClusterLayout layout, StandbyStatus data, CancellationToken token)
+    private async Task<V1KvUser[]> ListUsersAsync(ClusterLayout layout, CancellationToken token)
     {
-        if (!(data.KvUsers > 0))
-            return null;
-        IList<V1KvUser> users = await client.ListAsync<V1KvUser>(layout.Namespace, cancellationToken: token);
-        return data.KvUsers > users.Count(user => user.Spec.Cluster == layout.Name)
-            ? new Problem("UsersMissing", $"Apply the source's KvUsers ({data.KvUsers}) here, or they lose access.")
-            : null;
+        IList<V1KvUser> all = await client.ListAsync<V1KvUser>(layout.Namespace, cancellationToken: token);
+        return [.. all.Where(user => user.Spec.Cluster == layout.Name && user.DeletionTimestamp() is null)];
     }
 
-    private async Task<string> WarningsAsync(ClusterLayout layout, StandbyStatus data, CancellationToken token)
+    /// <summary>What a person should know, although earlier releases have switched over in spite of it.</summary>
+    private async Task<List<string>> WarningsAsync(
+        ClusterLayout layout, ReportingStandby standby, CancellationToken token)
     {
-        string warnings = "";
-        if (!await HasSameAuthorityAsync(layout, data, token))
-            warnings += " Clients need other TLS settings here, because the two clusters share no CA.";
-        if (layout.ArchiveDestination is null)
-            warnings += " Without spec.archive, no standby can follow this cluster.";
+        List<string> warnings = [];
+        if (!await HasSameAuthorityAsync(layout, standby.Data, token))
+            warnings.Add("Clients need other TLS settings here, because the two clusters share no CA.");
+        if (await FindBackupGapAsync(layout, token) is { } gap)
+            warnings.Add(gap);
+        if (standby.Data.Revision is null || layout.Spec.Standby is null)
+            return warnings;
+
+        if (standby.Data.Rights is null)
+        {
+            warnings.Add(
+                "The standby's image is older than 10.5.0. So it takes writes on one volume, leases do not wait for " +
+                "their clients, and the source does not stop by itself.");
+        }
+        else if (await new BucketTrials(client, clock).TryMarkAsync(layout, standby, token) is { } ofMark)
+        {
+            warnings.Add(ofMark);
+        }
+
         return warnings;
+    }
+
+    private async Task<string?> FindBackupGapAsync(ClusterLayout layout, CancellationToken token)
+    {
+        if (layout.ArchiveDestination is not { } archive)
+            return "Without spec.archive, no standby can follow this cluster.";
+
+        bool IsAtSource(SnapshotDestination? own) => own is not null && layout.Spec.Standby is { } spec &&
+            StoreAccess.Of(own).IsSameStore(StoreAccess.Of(spec.Destination));
+        if (IsAtSource(layout.Spec.Snapshots?.Destination) && !IsAtSource(archive))
+            return "Snapshots would still go to the source's bucket. Change spec.snapshots.destination.";
+        if (archive.Encryption is null)
+            return null;
+        BackupKeys keys = await BackupKeys.ReadAsync(client, layout.Namespace, layout.ArchiveIdentitySecret, token);
+        return keys.Lack(archive.Encryption.Recipients) ? keys.Mismatch : null;
     }
 
     private async Task<string?> FindLoginFaultAsync(ClusterLayout layout, bool hasAuth, CancellationToken token)

@@ -3,6 +3,7 @@ using Kv.Operator.Api;
 using Kv.Operator.Archives;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
+using Kv.Operator.Planning.Rules;
 
 namespace Kv.Operator.Sites;
 
@@ -32,7 +33,10 @@ internal static class SealRules
         // A key lifts only its own seal.
         string? unlocked = SealRequest.LiftedIn(cluster);
         if (unlocked is not null && !WasCalledOff(seal, unlocked) && (!isActive || unlocked == seal.Id))
-            return Lift(seal, unlocked);
+        {
+            // Whoever lifts the seal of a replaced source overrules the mark too.
+            return Lift(seal, unlocked, overruled: isActive ? OfMark(cluster) : null);
+        }
 
         string? onLeader = OnLeader(view);
         if (isActive)
@@ -44,8 +48,17 @@ internal static class SealRules
         // The members remember a seal that the status has lost.
         if (onLeader is not null && Seals.IsId(onLeader) && !WasCalledOff(seal, onLeader))
             return Begin(seal, onLeader);
-        return seal.Step == SealStep.Lifting ? null : AnswerRequest(cluster, view, seal);
+        if (seal.Step == SealStep.Lifting)
+            return null;
+        return OfMark(cluster) is { } marked && !WasCalledOff(seal, marked)
+            ? Begin(seal, marked)
+            : AnswerRequest(cluster, view, seal);
     }
+
+    /// <summary>The seal with which a replaced source stops its writes. It has none of a switchover's preconditions,
+    /// because the other site takes writes already.</summary>
+    private static string? OfMark(V1KvCluster cluster) =>
+        cluster.Status.Archive?.ReplacedBy is { } successor ? ShortHash.Of($"replaced by {successor}") : null;
 
     private static KvSealStatus? AnswerRequest(V1KvCluster cluster, PlanContext view, KvSealStatus seal)
     {
@@ -63,27 +76,29 @@ internal static class SealRules
     private static KvSealStatus Begin(KvSealStatus before, string? id) =>
         new() { Id = id, Step = SealStep.Sealing, CalledOff = before.CalledOff };
 
-    private static KvSealStatus Lift(KvSealStatus before, string id) => new()
+    private static KvSealStatus Lift(KvSealStatus before, string id, string? overruled) => new()
     {
         Id = id,
         Step = SealStep.Lifting,
-        CalledOff = [.. (before.CalledOff ?? []).TakeLast(CalledOffMax - 1), id],
+        CalledOff = [.. (before.CalledOff ?? []).Union([overruled ?? id, id]).TakeLast(CalledOffMax)],
     };
 
-    // Another member may be behind, and still have a seal that was lifted.
+    // The plan lifts the seal of a promotion, which must never become that of a source.
     private static string? OnLeader(PlanContext view) =>
-        view.Members.FirstOrDefault(member => member is { IsLeader: true, IsHealthy: true })?.Answer?.Seal;
+        PromotionRules.IsSealed(view) ? null : view.LeaderAnswer?.Seal;
 
     private static string? WhyRefused(V1KvCluster cluster, PlanContext view, SealRequest request)
     {
         if (request.ClusterId != cluster.Status.ClusterId)
             return "The standby follows another cluster.";
-        if (view.Desired.IsReplaced)
+        if (view.Desired.Replacement is not null)
             return "Another standby has already replaced this cluster.";
         if (request.ExpiresAt < view.Now.ToUnixTimeSeconds())
             return "The request has expired.";
         if (cluster.Status.Recovery is not null || view.Desired.IsHibernated)
             return "The cluster is being restored, or hibernates.";
+        if (PromotionRules.IsSealed(view))
+            return "The cluster's own promotion has not ended.";
         if (view.Others.Any())
             return "etcd members belong to the cluster, and cannot be sealed. Finish the adoption first.";
         if (view.Members.FirstOrDefault(member => member.Answer?.Seal is null) is { } unfit)

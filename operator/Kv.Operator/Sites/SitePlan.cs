@@ -32,7 +32,7 @@ internal static class SitePlan
         if (SealRules.HasWork(cluster, view))
             return SiteTask.KeepSeal;
 
-        bool hasStandbyVolume = !view.HasFormed && SiteRules.VolumeOf(view) is not null;
+        bool hasStandbyVolume = !view.HasFormed && StandbyRules.VolumeOf(view) is not null;
         bool isOrWasStandby = view.Desired.IsStandby || cluster.Status.Standby is not null || hasStandbyVolume;
         if (!isOrWasStandby)
             return SiteTask.None;

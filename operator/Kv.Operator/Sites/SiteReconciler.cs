@@ -63,7 +63,7 @@ public sealed class SiteReconciler(
     private async Task<TimeSpan?> KeepSealAsync(V1KvCluster cluster, PlanContext view, CancellationToken token)
     {
         await new SealKeeper(client, calls, events).KeepAsync(cluster, view, clusters.VoterOf(cluster), token);
-        return Soon;
+        return view.Observed.Record.Hibernation is null ? Soon : null;
     }
 
     private async Task<TimeSpan?> StandByAsync(ClusterLayout layout, PlanContext view, CancellationToken token)
@@ -73,17 +73,25 @@ public sealed class SiteReconciler(
             [.. await new LiveObjects(client).VolumesOfAsync(layout.Namespace, layout.Name, token)];
         ObservedVolume[] volumes = [.. claims.Select(claim => ObservedStateReader.Read(claim, layout))];
         view = new PlanContext(view.Desired, view.Observed with { Volumes = volumes });
-        if (SiteRules.StandBy(view) is not ClusterAction.Nothing)
+        if (StandbyRules.StandBy(view) is not ClusterAction.Nothing)
             return null;
 
-        ObservedVolume? volume = SiteRules.VolumeOf(view);
+        ObservedVolume? volume = StandbyRules.VolumeOf(view);
         KeptPod kept = await KeepObjectsAsync(layout, view, claims, token);
         ReportingStandby? standby = await AskAsync(kept.Current ?? kept.Predecessor, volume, token);
+
+        var mover = new StandbyMover(client, events, clock);
+        VolumeStep step = await mover.DecideAsync(layout, view, standby, token);
+
+        // What the status says about a volume must be gone before the next one exists.
+        KvStandbyStatus? known = volume is null || step == VolumeStep.Add ? null : layout.Cluster.Status.Standby;
+        bool mayMove = step != VolumeStep.Add || layout.Cluster.Status.Standby?.Revision is null;
+        if (mayMove && await FindRefusalAsync(mover.TakeAsync(step, layout, view, token)) is { } refusal)
+            kept = kept with { Problem = refusal };
 
         Verdict following =
             kept.Problem is { } problem ? Verdict.False(problem) : StandbyReport.Assess(layout, standby?.Data);
         Verdict promotable = await new PromotionNeeds(client, clock).CheckAsync(layout, view, standby, token);
-        KvStandbyStatus? known = volume is null ? null : layout.Cluster.Status.Standby;
         KvStandbyStatus status = StandbyReport.Merge(known ?? new KvStandbyStatus(), standby?.Data, Now);
         V1Condition[] conditions =
         [
@@ -91,41 +99,58 @@ public sealed class SiteReconciler(
             ConditionOf(layout, Promotions.Promotable, promotable),
         ];
         await SaveAsync(layout, status, conditions, token);
-        return following.Reason == nameof(StandbyState.Starting) ? 2 * Soon : null;
+        bool isSettling = following.Reason == nameof(StandbyState.Starting) || HasJustBegun(conditions[1]);
+        return isSettling ? 2 * Soon : null;
+    }
+
+    /// <summary>Most trials take a few seconds.</summary>
+    private bool HasJustBegun(V1Condition promotable) =>
+        promotable.Reason is Promotions.MemberUntried or Promotions.ArchiveUntried &&
+        Now - promotable.LastTransitionTime < TimeSpan.FromMinutes(1);
+
+    private static async Task<Problem?> FindRefusalAsync(Task change)
+    {
+        try
+        {
+            await change;
+            return null;
+        }
+        catch (KubernetesException refused) when (refused.IsRefusal)
+        {
+            return new Problem("NotAllowed", refused.Status.Message ?? refused.Message);
+        }
+        catch (ObstacleException obstacle)
+        {
+            return new Problem("NotAllowed", obstacle.Message);
+        }
     }
 
     private async Task<KeptPod> KeepObjectsAsync(
         ClusterLayout layout, PlanContext view, V1PersistentVolumeClaim[] claims, CancellationToken token)
     {
         var kept = new KeptPod();
-        try
+        Problem? refusal = await FindRefusalAsync(KeepAsync());
+        return refusal is null ? kept : kept with { Problem = refusal };
+
+        async Task KeepAsync()
         {
-            if (SiteRules.VolumeOf(view) is { } volume)
+            if (StandbyRules.VolumeOf(view) is { } volume)
             {
                 kept = await _keeper.KeepAsync(layout, volume.Member, token);
                 await _keeper.GrowAsync(layout, claims.First(claim => claim.Uid() == volume.Uid), token);
-                return kept;
+                return;
             }
 
             // What the status says about a deleted volume must be gone before the next one exists.
             await _keeper.StopAsync(layout, token);
             if (layout.Cluster.Status.Standby is { Revision: null })
                 await _keeper.CreateVolumeAsync(layout, view, token);
-            return kept;
-        }
-        catch (KubernetesException refused) when (refused.IsRefusal)
-        {
-            return kept with { Problem = new Problem("NotAllowed", refused.Status.Message ?? refused.Message) };
-        }
-        catch (ObstacleException obstacle)
-        {
-            return kept with { Problem = new Problem("NotAllowed", obstacle.Message) };
         }
     }
 
     private async Task<ReportingStandby?> AskAsync(V1Pod? pod, ObservedVolume? volume, CancellationToken token)
     {
-        if (volume is null || pod?.Status?.PodIP is not { Length: > 0 } address)
+        if (volume is null || pod?.Status?.PodIP is not { Length: > 0 } address || !StandbyPod.Uses(pod, volume.Member))
             return null;
         StandbyStatus? data = await standbys.AskStandbyAsync(address, token);
         return data is null ? null : new ReportingStandby(pod, volume.Member, data);
@@ -134,7 +159,8 @@ public sealed class SiteReconciler(
     private async Task<TimeSpan?> YieldAsync(ClusterLayout layout, PlanContext view, CancellationToken token)
     {
         await _keeper.StopAsync(layout, token);
-        if (view.HasFormed || SiteRules.VolumeOf(view) is not { } volume)
+        await NoteRevisionAsync(layout, view, token);
+        if (view.HasFormed || StandbyRules.VolumeOf(view) is not { } volume)
             return null;
 
         // A forced promotion may wait for more space.
@@ -142,6 +168,17 @@ public sealed class SiteReconciler(
         if (await client.GetAsync<V1PersistentVolumeClaim>(name, layout.Namespace, token) is { } claim)
             await _keeper.GrowAsync(layout, claim, token);
         return null;
+    }
+
+    /// <summary>The status lags behind the standby. The mark needs the exact revision, after which writes are lost.
+    /// </summary>
+    private async Task NoteRevisionAsync(ClusterLayout layout, PlanContext view, CancellationToken token)
+    {
+        if (view.Observed.Record.Recovery is not { Source: RecoverySource.Standby } recovery)
+            return;
+        V1Pod? member = await client.GetAsync<V1Pod>(recovery.Member, layout.Namespace, token);
+        if (SourceMark.RevisionIn(member) is { } exact)
+            await StatusWriter.SaveAsync(client, layout.Cluster, next => next.Status.Standby?.Revision = exact, token);
     }
 
     // The source's bucket may be down with its region, so this comes after the promotion, and is tried until it works.
@@ -153,35 +190,25 @@ public sealed class SiteReconciler(
 
         bool hasBegun = StatusWriter.ConditionOf(layout.Cluster, Notified) is not null;
         bool wasPromoted = status.RestoreUid is { } uid && uid == layout.Cluster.Status.LastRecovery?.RestoreUid;
-        if (!(hasBegun || wasPromoted) || layout.Spec.Standby is not { } spec)
+        if (!(hasBegun || wasPromoted) || layout.Spec.Standby is null)
         {
             await SaveAsync(layout, status: null, [], token);
             return null;
         }
 
-        FolderOutcome outcome = await MarkReplacedAsync(layout, spec.Destination, status.SourceId, token);
+        FolderOutcome outcome = await new FolderJobs(client, clock)
+            .RunAsync(SourceMark.FolderOf(layout), SourceMark.Build(layout, status), token);
+        string marked = $"The archive of {status.SourceId} says that it was replaced.";
         Verdict verdict = outcome switch
         {
             { Failure: { } failure } =>
                 Verdict.False(failure.Reason, $"The source's archive cannot be marked: {failure.Message}"),
-            { Output: not null } =>
-                Verdict.True("Marked", $"The archive of {status.SourceId} says that it was replaced."),
+            { Output: { } output } when SourceMark.Stops(output) => Verdict.True("Marked", marked),
+            { Output: not null } => Verdict.True("Marked", $"{marked} This mark only warns, so hibernate the source."),
             _ => Verdict.Unknown("Marking", "A Job marks the source's archive."),
         };
         await SaveAsync(layout, verdict.IsTrue ? null : status, [ConditionOf(layout, Notified, verdict)], token);
         return outcome.Recheck;
-    }
-
-    private Task<FolderOutcome> MarkReplacedAsync(
-        ClusterLayout layout, SnapshotDestination source, string? sourceId, CancellationToken token)
-    {
-        // A standby may have credentials that only read. Those of its own archive can write.
-        bool sharesStore =
-            layout.ArchiveDestination is { } own && StoreAccess.Of(own).IsSameStore(StoreAccess.Of(source));
-        BackupFolder folder = sharesStore ? ArchiverPod.FolderOf(layout) : StandbyPod.FolderOf(layout);
-        string[] command = ["archive", "mark-replaced", StandbyPod.FromFlag(layout), $"--cluster-id={sourceId}"];
-        V1Job job = folder.Job($"mark-{ShortHash.Of(layout.Uid)}"[..12], command);
-        return new FolderJobs(client, clock).RunAsync(folder, job, token);
     }
 
     private V1Condition ConditionOf(ClusterLayout layout, string type, Verdict verdict) =>

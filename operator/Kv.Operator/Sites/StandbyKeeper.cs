@@ -12,7 +12,7 @@ using Kv.Operator.Volumes;
 
 namespace Kv.Operator.Sites;
 
-/// <summary>Keeps a standby's volume and its pod. It never deletes the volume.</summary>
+/// <summary>Keeps a standby's volume and its pod. Only <see cref="StandbyMover"/> deletes a volume.</summary>
 internal sealed class StandbyKeeper(IKubernetesClient client, TimeProvider clock)
 {
     private readonly ToolPodKeeper _pods = new(client, clock);

@@ -29,7 +29,7 @@ public static class StandbyPod
         container.Resources = layout.Spec.Resources;
         container.Image = layout.MemberImage;
         container.ImagePullPolicy = layout.PullPolicyOf(layout.MemberImage);
-        container.Env.Add(StoreAccess.FromSecret("AGE_IDENTITY", IdentityOf(layout), RestoreSource.IdentityKey));
+        container.Env.Add(IdentityVariable(layout));
         container.VolumeMounts.FirstOrDefault(each => each.MountPath == SnapshotStorage.MountPath)
             ?.ReadOnlyProperty = true;
         VolumePreparation.Mount(template.Spec, layout, member);
@@ -40,10 +40,17 @@ public static class StandbyPod
         return pod;
     }
 
+    /// <summary>Whether the pod has that member's volume.</summary>
+    internal static bool Uses(V1Pod pod, string member) =>
+        pod.Spec.Volumes.Any(each => each.PersistentVolumeClaim?.ClaimName == ClusterLayout.VolumeNameOf(member));
+
     internal static ToolLabel LabelOf(ClusterLayout layout) => new(Label, layout.Name);
 
     internal static string IdentityOf(ClusterLayout layout) =>
         layout.Spec.Standby!.IdentitySecret ?? layout.IdentitySecret;
+
+    internal static V1EnvVar IdentityVariable(ClusterLayout layout) =>
+        StoreAccess.FromSecret("AGE_IDENTITY", IdentityOf(layout), RestoreSource.IdentityKey);
 
     internal static BackupFolder FolderOf(ClusterLayout layout) =>
         new(layout, layout.Spec.Standby!.Destination) { ServiceAccountName = layout.Spec.Standby.ServiceAccountName };

@@ -21,7 +21,7 @@ internal static class StandbyReport
         bool hasOnlyAdvanced =
             (known.Timeline, known.Seal, known.SourceRelease, known.VerifiedRevision, known.AuthEnabled) ==
             (report.Timeline, report.Seal, report.Release, report.VerifiedRevision, report.IsAuthEnabled);
-        if (isRecent && hasOnlyAdvanced && report.IsFollowing)
+        if (isRecent && hasOnlyAdvanced && known.Users == report.Rights?.Digest && report.IsFollowing)
             return known;
 
         return new KvStandbyStatus
@@ -29,6 +29,7 @@ internal static class StandbyReport
             SourceId = report.ClusterId,
             SourceRelease = report.Release,
             AuthEnabled = report.IsAuthEnabled,
+            Users = report.Rights?.Digest,
             Timeline = report.Timeline,
             Revision = report.Revision,
             AsOf = report.AsOf,

@@ -89,10 +89,6 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
             ? Report("True", "AccessTested", $"accepts snapshots.{lacks}") with { Finished = outcome.Job }
             : Report("False", "RightMissing", $"denies access.{lacks}") with { Recheck = outcome.Recheck };
     }
-
-    /// <summary>The result of <c>snapshot check</c>. Each field names the permission that the operation lacks, and is
-    /// null if the operation is allowed.</summary>
-    private sealed record MissingRights(string? List, string? Write, string? Read, string? Delete);
 }
 
 /// <param name="Hash">Covers all that the result depends on.</param>

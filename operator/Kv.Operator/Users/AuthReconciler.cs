@@ -7,6 +7,7 @@ using Kv.Operator.Api;
 using Kv.Operator.Members;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
+using Kv.Operator.Planning.Rules;
 using Kv.Operator.Reconciling;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Trust;
@@ -119,6 +120,10 @@ public sealed class AuthReconciler(
         ClusterLayout layout, IReadOnlyList<V1KvUser> users, KvAuthStatus status, CancellationToken cancellationToken)
     {
         await GeneratedLogins.CreateAsync(client, layout, cancellationToken);
+        if (layout.IsStandby)
+            return await PrepareStandbyAsync(layout, users, status, cancellationToken);
+        if (clusters.ViewOf(layout.Cluster) is { } view && PromotionRules.IsSealed(view))
+            return WhileWaiting; // Clients need their passwords as soon as the seal is lifted.
         MemberEndpoint member = clusters.VoterOf(layout.Cluster) ?? throw new UserProblemException(
             UserStatus.Pending, $"No member of the cluster {layout.Name} serves the operator yet.");
         OwnUsers? own = layout.IsAuthManaged
@@ -127,7 +132,7 @@ public sealed class AuthReconciler(
         if (own is not null && member.Login is null)
             return WhileWaiting; // until the other controller has read the new Secret
 
-        UserIssuer issuer = await IssuerOfAsync(layout, member, users, cancellationToken);
+        UserIssuer issuer = await IssuerOfAsync(layout, member.Trust?.Authorities, users, cancellationToken);
         var store = new AuthStoreClient(calls, member, cancellationToken);
         AuthStatusResponse before = await store.StatusAsync();
         (string? Cluster, ulong Revision, bool IsEnabled) state = StateOf(layout, before);
@@ -165,16 +170,43 @@ public sealed class AuthReconciler(
         return Heartbeat;
     }
 
+    private async Task<TimeSpan> PrepareStandbyAsync(
+        ClusterLayout layout, IReadOnlyList<V1KvUser> users, KvAuthStatus status, CancellationToken cancellationToken)
+    {
+        string? trusted = null;
+        if (layout.HasClientTls && users.Count > 0)
+        {
+            V1Secret? tls =
+                await client.GetAsync<V1Secret>(layout.ClientTlsSecret, layout.Namespace, cancellationToken);
+            trusted = tls?.Text("ca.crt") ?? throw new UserProblemException(
+                UserStatus.Pending, $"The cluster {layout.Name} has no certificate yet.");
+        }
+
+        UserIssuer issuer = await IssuerOfAsync(layout, trusted, users, cancellationToken);
+        AuthMemory memory = _memories.AddOrUpdate(
+            layout.Uid, _ => new AuthMemory(), (_, known) => known.State == default ? known : new AuthMemory());
+        var pass = new StandbyUsers(client, layout, memory, _statuses, clock)
+        {
+            Issuer = issuer,
+            Reserved = ReservedIn(layout, own: null, login: null),
+        };
+        if (!await pass.RunAsync(users, cancellationToken))
+            return WhileWorking;
+        (status.Users, status.Authority) = (users.Count, issuer.Authority?.Fingerprint());
+        return WhileStarting;
+    }
+
+    /// <param name="trusted">The CAs by which the operator recognizes the members.</param>
     private async Task<UserIssuer> IssuerOfAsync(
-        ClusterLayout layout, MemberEndpoint member, IReadOnlyList<V1KvUser> users, CancellationToken cancellationToken)
+        ClusterLayout layout, string? trusted, IReadOnlyList<V1KvUser> users, CancellationToken cancellationToken)
     {
         // Clients without certificates must trust both CAs before the members present a new certificate.
         if (layout.TlsState.Client.MountsBridge && layout.Tls?.Client is { RequireClientCertificate: false })
-            return new UserIssuer(null, member.Trust?.Authorities);
+            return new UserIssuer(null, trusted);
         if (users.Count > 0 && layout.TlsState.Client.Step == IssuerStep.Trusting)
             throw new UserProblemException(UserStatus.Pending, $"The cluster {layout.Name} is changing its issuer.");
         if (users.Count == 0 || layout.Tls?.Client is not { Issuer: CertificateIssuer.Operator })
-            return new UserIssuer(null, member.Trust?.Authorities);
+            return new UserIssuer(null, trusted);
         V1Secret? secret = await client.GetAsync<V1Secret>(layout.AuthoritySecret, layout.Namespace, cancellationToken);
         if (secret?.GetAnnotation(Names.ClusterUid) != layout.Uid)
             throw new UserProblemException(UserStatus.Pending, $"The cluster {layout.Name} has no CA at present.");

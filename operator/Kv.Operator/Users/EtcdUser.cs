@@ -2,6 +2,7 @@ using Authpb;
 using Google.Protobuf;
 using k8s.Models;
 using Kv.Operator.Api;
+using Kv.Operator.Objects;
 
 namespace Kv.Operator.Users;
 
@@ -9,11 +10,33 @@ namespace Kv.Operator.Users;
 /// first and deleted last. The mark is part of the data, and so survives a restore.</summary>
 internal static class EtcdUser
 {
-    private const string RolePrefix = "kvuser:";
+    private const string RolePrefix = UserRights.RolePrefix;
 
     public static string NameOf(V1KvUser user) => user.Spec.Username ?? user.Name();
 
     public static string RoleOf(string name) => RolePrefix + name;
+
+    /// <summary>One KvUser for each name. If several ask for it, the first that has had it keeps it.</summary>
+    public static IEnumerable<V1KvUser> HoldersOf(IEnumerable<V1KvUser> users) =>
+        users.OrderBy(user => user.Status.Username is null).ThenBy(user => user.CreationTimestamp())
+            .ThenBy(user => user.Name(), StringComparer.Ordinal).DistinctBy(NameOf);
+
+    public static UserRights RightsOf(IEnumerable<V1KvUser> users) =>
+        UserRights.Of(HoldersOf(users).ToDictionary(NameOf, user => PermissionsOf(user).AsEnumerable()));
+
+    /// <param name="holder">The KvUser that has the name.</param>
+    /// <exception cref="UserProblemException">The name is reserved, or another KvUser's.</exception>
+    public static void RequireFreeName(V1KvUser user, string holder, HashSet<string> reserved, ClusterLayout layout)
+    {
+        string name = NameOf(user);
+        if (reserved.Contains(name) || name.Contains($"{layout.PeerService}.", StringComparison.Ordinal))
+            throw NameTaken(name, "is reserved for the cluster's own users and certificates");
+        if (holder != user.Name())
+            throw NameTaken(name, $"belongs to the KvUser {holder}");
+    }
+
+    public static UserProblemException NameTaken(string name, string how) =>
+        new("UserExists", $"The etcd user {name} {how}. Choose another name.");
 
     /// <summary>The names of the users that the operator has created.</summary>
     public static IEnumerable<string> MarkedIn(IEnumerable<string> roles) =>

@@ -10,6 +10,9 @@ namespace Kv.Operator.Users;
 /// <param name="Bundle">The CAs that clients must trust; null without TLS.</param>
 internal sealed record UserIssuer(AuthorityState? Authority, string? Bundle)
 {
+    /// <summary>Changes with the CAs. It is valid only within this process.</summary>
+    public string Fingerprint() => $"{Bundle?.GetHashCode()} {Authority?.Current.Certificate.GetHashCode()}";
+
     /// <summary>Returns the held certificate if it is still good, and otherwise a new one.</summary>
     /// <param name="name">The common name; null if the user logs in with a password and needs the certificate only for
     /// the TLS handshake. etcd's JSON gateway refuses a client whose certificate has a common name.</param>

@@ -36,13 +36,9 @@ internal sealed class UserPass(
     /// <returns>False if users are left for the next pass.</returns>
     public async Task<bool> RunAsync(IReadOnlyList<V1KvUser> users, CancellationToken cancellationToken)
     {
-        var holders = users.OrderBy(user => user.Status.Username is null).ThenBy(user => user.CreationTimestamp())
-            .ThenBy(user => user.Name(), StringComparer.Ordinal).DistinctBy(EtcdUser.NameOf)
-            .ToDictionary(EtcdUser.NameOf, user => user.Name());
-        string common = $"{layout.Cluster.Generation()} {IsEnforced} {Issuer.Bundle?.GetHashCode()} " +
-            Issuer.Authority?.Current.Certificate.GetHashCode();
-        string InputOf(V1KvUser user) => $"{user.Generation()} {holders[EtcdUser.NameOf(user)]} {common} " +
-            string.Join(' ', UserSecret.Requests.Select(request => user.GetAnnotation(request)));
+        var holders = EtcdUser.HoldersOf(users).ToDictionary(EtcdUser.NameOf, user => user.Name());
+        string common = $"{layout.Cluster.Generation()} {IsEnforced} {Issuer.Fingerprint()}";
+        string InputOf(V1KvUser user) => $"{UserSecret.WishOf(user)} {holders[EtcdUser.NameOf(user)]} {common}";
         memory.KeepOnly(users.Select(user => user.Uid()));
         ILookup<bool, V1KvUser> byChange = users.ToLookup(user => memory.Of(user)?.Input != InputOf(user));
         V1KvUser[] due =
@@ -109,7 +105,7 @@ internal sealed class UserPass(
         }
         catch (KubernetesException refused) when (refused.IsRefusal)
         {
-            string message = $"The API server rejected a request for the Secret: {refused.Status.Message}";
+            string message = UserStatus.DescribeRefusal(refused);
             await statuses.WriteAsync(user, "NotAllowed", message, add: null, cancellationToken);
         }
 
@@ -127,13 +123,9 @@ internal sealed class UserPass(
         V1KvUser user, string holder, string input, AuthListing found, CancellationToken cancellationToken)
     {
         string name = EtcdUser.NameOf(user);
-        string? taker = Reserved.Contains(name) || name.Contains($"{layout.PeerService}.", StringComparison.Ordinal)
-            ? "is reserved for the cluster's own users and certificates"
-            : holder != user.Name() ? $"belongs to the KvUser {holder}"
-            : found.Users.Contains(name) && !IsOurs(user, found) ? "exists, and the operator did not create it"
-            : null;
-        if (taker is not null)
-            throw new UserProblemException("UserExists", $"The etcd user {name} {taker}. Choose another name.");
+        EtcdUser.RequireFreeName(user, holder, Reserved, layout);
+        if (found.Users.Contains(name) && !IsOurs(user, found))
+            throw EtcdUser.NameTaken(name, "exists, and the operator did not create it");
 
         (string? password, bool isRenewed, bool hadPassword, DateTimeOffset issuedAt) =
             await new UserSecret(client, layout, user).KeepAsync(Issuer, clock.GetUtcNow(), cancellationToken);

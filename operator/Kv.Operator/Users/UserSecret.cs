@@ -35,7 +35,10 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
 
     private bool _hadPassword;
 
-    public static string[] Requests { get; } = [Names.RenewCertificate, Names.RenewPassword];
+    /// <summary>Whether the Secret could get a certificate with the user's name.</summary>
+    public bool MayNameUser => NeedsCertificate && user.Spec.Login != UserLoginKind.Password;
+
+    private static string[] Requests { get; } = [Names.RenewCertificate, Names.RenewPassword];
 
     private bool NeedsCertificate => layout.Tls?.Client is { RequireClientCertificate: true };
 
@@ -43,6 +46,10 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
     /// </summary>
     private bool HasPassword =>
         user.Spec.Login is { } login ? login == UserLoginKind.Password : !NeedsCertificate || _hadPassword;
+
+    /// <summary>Changes with the user's spec, and with each request for a renewal.</summary>
+    public static string WishOf(V1KvUser user) =>
+        $"{user.Generation()} {string.Join(' ', Requests.Select(request => user.GetAnnotation(request)))}";
 
     public static string NameOf(V1KvUser user) => user.Spec.Secret.Name ?? user.Name();
 

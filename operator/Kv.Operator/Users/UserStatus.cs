@@ -13,6 +13,9 @@ public sealed class UserStatus(IKubernetesClient client, ISnapshotEvents events,
     public const string Ready = "Ready";
     public const string Pending = "Pending";
 
+    public static string DescribeRefusal(KubernetesException refused) =>
+        $"The API server rejected a request for the Secret: {refused.Status.Message}";
+
     public async Task WriteAsync(
         V1KvUser user, string phase, string message, Action<KvUserStatus>? add, CancellationToken cancellationToken)
     {

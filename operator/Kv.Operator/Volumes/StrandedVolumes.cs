@@ -23,14 +23,19 @@ internal sealed class StrandedVolumes(IKubernetesClient client, TimeProvider clo
         V1PodCondition? scheduled = pod.Status.Conditions?.FirstOrDefault(each => each.Type == "PodScheduled");
         bool isInDoubt = observed.Trouble == PodProblem.Unschedulable && claim?.Spec.VolumeName is { Length: > 0 } &&
             scheduled?.LastTransitionTime is { } since && clock.GetUtcNow().UtcDateTime - since >= WaitTimeout;
-        if (!isInDoubt)
-            return (false, null);
+        return isInDoubt ? await FindAsync(claim!, cancellationToken) : (false, null);
+    }
 
+    /// <summary>The same for a claim, whatever its pod does.</summary>
+    public async Task<(bool? IsStranded, DateTimeOffset? DownSince)> FindAsync(
+        V1PersistentVolumeClaim claim, CancellationToken cancellationToken)
+    {
+        if (claim.Spec.VolumeName is not { Length: > 0 } name)
+            return (false, null);
         try
         {
             V1PersistentVolume? volume =
-                await client.GetAsync<V1PersistentVolume>(
-                    claim!.Spec.VolumeName!, cancellationToken: cancellationToken);
+                await client.GetAsync<V1PersistentVolume>(name, cancellationToken: cancellationToken);
             V1NodeSelectorRequirement[] hosts = HostsOf(volume, claim.GetAnnotation(SelectedNode));
             var nodes = new List<V1Node>();
             foreach (V1NodeSelectorRequirement host in hosts)

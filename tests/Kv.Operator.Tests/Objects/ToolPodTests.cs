@@ -31,7 +31,8 @@ public sealed class ToolPodTests
         ["rollout check"] = layout => PodOf(RolloutCheck.JobOf(layout, "0123456789")),
         ["archiver"] = ArchiverPod.Build,
         ["standby"] = layout => StandbyPod.Build(layout, "demo-0", secrets: ""),
-        ["standby trial"] = layout => MemberTrial.Build(layout, "demo-0", hash: ""),
+        ["standby trial"] = layout => TrialPod.Build(
+            layout, MemberPod.Build(layout, "demo-0", PodStart.Succeed, "", isServing: false), "trial", hash: ""),
         ["undo"] = UndoPod,
     };
 

@@ -23,7 +23,9 @@ internal static class FailureScenarios
             harness.Members.Silent.Add("demo-1");
         })),
         ("a standby", async () => (await SitePair.StartAsync()).Standby),
-        ("a replaced source", async () => (await (await SitePair.StartAsync()).SwitchAsync()).Source),
+        ("a promoted standby", async () => (await (await SitePair.StartAsync()).SwitchAsync()).Standby),
+        ("a source that is only warned", SourceStopTests.WarnedSourceAsync),
+        ("a source that becomes a standby", SourceStopTests.FormerSourceAsync),
         ("one of three silent", () => AfterAsync(3, Long, harness => harness.Members.Silent.Add("demo-1"))),
         ("all volumes gone", () => AfterAsync(2, Long, harness =>
         {

@@ -20,6 +20,13 @@ internal sealed class SimulatedArchive : IArchiverClient
 
     public bool IsReplaced { get; set; }
 
+    public string? ReplacedBy { get; set; }
+
+    /// <summary>The last revision that the archiver has stored.</summary>
+    public long Revision { get; set; } = 41;
+
+    public SnapshotHarness Jobs => _jobs;
+
     public IEnumerable<V1Job> Ran => _jobs.Ran;
 
     /// <summary>Each pass has a new controller, as after a crash.</summary>
@@ -43,7 +50,8 @@ internal sealed class SimulatedArchive : IArchiverClient
             ClusterId = _world.Cluster!.Status.ClusterId,
             From = _began,
             Until = _world.Clock.GetUtcNow().UtcDateTime,
-            UntilRevision = 41,
+            UntilRevision = Revision,
             Replaced = IsReplaced,
+            ReplacedBy = ReplacedBy,
         });
 }

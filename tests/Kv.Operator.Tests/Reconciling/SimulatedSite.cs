@@ -6,6 +6,7 @@ using Kv.Operator.Planning;
 using Kv.Operator.Reconciling;
 using Kv.Operator.Sites;
 using Kv.Operator.Snapshots;
+using Kv.Operator.Users;
 
 namespace Kv.Operator.Tests.Reconciling;
 
@@ -13,8 +14,6 @@ namespace Kv.Operator.Tests.Reconciling;
 /// have had, and a standby's volume holds a position in the other site's list.</summary>
 internal sealed class SimulatedSite(Harness world, Harness other) : IStandbyClient
 {
-    private const string Pod = "demo-standby";
-
     private readonly List<StandbyStatus> _archive = [];
     private readonly Dictionary<string, int> _positions = [];
     private readonly HashSet<string> _promoted = [];
@@ -27,8 +26,24 @@ internal sealed class SimulatedSite(Harness world, Harness other) : IStandbyClie
     /// <summary>The revision with which the last promotion began.</summary>
     public long? PromotedAt { get; private set; }
 
-    private string? Claim => world.Api.All<V1Pod>().SingleOrDefault(pod => pod.Name() == Pod)?.Spec.Volumes
-        .Single(each => each.Name == "data").PersistentVolumeClaim.ClaimName is { } name
+    /// <summary>Whether the site's image is that of 10.4.0. It promotes without a seal, writes a mark that only warns,
+    /// and takes every mark for such a one.</summary>
+    public bool HasEarlierImage { get; set; }
+
+    /// <summary>Whether the scheduler finds a place for the trial pods.</summary>
+    public bool HasPlaces { get; set; } = true;
+
+    public bool IsArchiverStuck { get; set; }
+
+    public IEnumerable<V1Pod> Trials =>
+        world.Api.All<V1Pod>().Where(pod => pod.GetLabel(MemberTrial.Label) is not null);
+
+    /// <summary>The standby's pod, unless its node is down.</summary>
+    public V1Pod? Pod => world.Api.All<V1Pod>().FirstOrDefault(
+        pod => pod.GetLabel(StandbyPod.Label) == "demo" && !world.Kubelet.Frozen.Contains(pod.Name()));
+
+    private string? Claim => Pod?.Spec.Volumes.Single(each => each.Name == "data").PersistentVolumeClaim.ClaimName
+        is { } name
             ? world.ClaimOf(name["data-".Length..])?.Uid()
             : null;
 
@@ -37,32 +52,20 @@ internal sealed class SimulatedSite(Harness world, Harness other) : IStandbyClie
             .ReconcileAsync("default", "demo", CancellationToken.None);
 
     public Task<StandbyStatus?> AskStandbyAsync(string address, CancellationToken cancellationToken) =>
-        Task.FromResult(Reports(StateOn(Claim)));
+        Task.FromResult(Pod?.Status.PodIP == address ? Reports(StateOn(Claim)) : null);
 
     public void Tick()
     {
         CollectGarbage();
-        if (world.Members.Serves())
-        {
-            _archive.Add(new StandbyStatus
-            {
-                State = StandbyState.Replaying,
-                Timeline = 1,
-                ClusterId = $"{world.Members.ClusterId:x}",
-                Revision = world.Members.Revision,
-                AsOf = world.Clock.GetUtcNow().UtcDateTime,
-                Release = Releases.Current,
-                Seal = world.Members.SealIds.Min,
-            });
-        }
-
-        world.Archive!.IsReplaced = other.Archive!.Ran.Select(job => job.Spec.Template.Spec.Containers[0].Args)
-            .Any(args => args[1] == "mark-replaced" && args.Contains($"--cluster-id={world.Members.ClusterId:x}"));
+        ScheduleTrials();
+        LookForMark();
+        if (world.Members.Serves() && !IsArchiverStuck)
+            Archive();
         if (Claim is { } claim && !_promoted.Contains(claim) && other.Site!._archive.Count - 1 is >= 0 and var last)
         {
             _positions[claim] = Math.Min(last, _positions.GetValueOrDefault(claim, last) + Readable());
-            if (world.Api.All<V1Pod>().Any(pod => pod.Name() == Pod && pod.Status.PodIP is null))
-                world.Api.Change<V1Pod>(Pod, pod => pod.Status.PodIP = "10.0.0.2");
+            if (Pod is { Status.PodIP: null } starting)
+                world.Api.Change<V1Pod>(starting.Name(), pod => pod.Status.PodIP = starting.Uid());
         }
 
         foreach (V1Pod pod in world.Api.All<V1Pod>())
@@ -72,8 +75,52 @@ internal sealed class SimulatedSite(Harness world, Harness other) : IStandbyClie
         }
     }
 
-    private StandbyStatus StateOn(string? claim) =>
-        _positions.TryGetValue(claim ?? "", out int position) ? other.Site!._archive[position] : new StandbyStatus();
+    private void Archive()
+    {
+        world.Archive!.Revision = world.Members.Revision;
+        _archive.Add(new StandbyStatus
+        {
+            State = StandbyState.Replaying,
+            Timeline = 1,
+            ClusterId = $"{world.Members.ClusterId:x}",
+            Revision = world.Members.Revision,
+            AsOf = world.Clock.GetUtcNow().UtcDateTime,
+            Release = Releases.Current,
+            Seal = world.Members.SealIds.Min,
+            Rights = EtcdUser.RightsOf(world.Api.All<V1KvUser>()),
+        });
+    }
+
+    private void LookForMark()
+    {
+        V1Container? mark = other.Archive!.Ran.Select(job => job.Spec.Template.Spec.Containers[0]).FirstOrDefault(job =>
+            job.Args[1] == "mark-replaced" && !job.Args.Contains("--dry-run") &&
+            job.Args.Contains($"--cluster-id={world.Members.ClusterId:x}"));
+        bool stops = !HasEarlierImage && !other.Site!.HasEarlierImage;
+        world.Archive!.IsReplaced = mark is not null;
+        world.Archive.ReplacedBy = stops ? mark?.Env.Single(each => each.Name == "KV_REPLACED_BY").Value : null;
+    }
+
+    private void ScheduleTrials()
+    {
+        foreach (V1Pod trial in Trials.Where(pod => pod.Spec.NodeName is null))
+        {
+            world.Api.Change<V1Pod>(trial.Name(), pod =>
+            {
+                pod.Spec.NodeName = HasPlaces ? "node" : null;
+                pod.Status.Conditions =
+                    HasPlaces ? null : [new() { Type = "PodScheduled", Status = "False", Message = "0/1 nodes fit" }];
+            });
+        }
+    }
+
+    private StandbyStatus StateOn(string? claim)
+    {
+        if (!_positions.TryGetValue(claim ?? "", out int position))
+            return new StandbyStatus();
+        StandbyStatus state = other.Site!._archive[position];
+        return HasEarlierImage ? state with { Rights = null } : state;
+    }
 
     private void Promote(V1Pod pod, V1PersistentVolumeClaim claim)
     {
@@ -86,6 +133,7 @@ internal sealed class SimulatedSite(Harness world, Harness other) : IStandbyClie
         PromotedAt = SimulatedRestores.RevisionAfter(step, data.Revision!.Value);
         world.Members.Revision = 0;
         world.Members.Starts.Fill(claim, PromotedAt.Value);
+        world.Members.Starts.SealsSuccessor = !HasEarlierImage && step.Env.Any(it => it.Name == "KV_PROMOTE_SEALED");
     }
 
     private void CollectGarbage()

@@ -13,6 +13,9 @@ public sealed class SimulatedStarts(MemoryApi api, SimulatedMembers cluster)
     private Dictionary<string, long> _filled = []; // claim UID to the revision that a restore has left on it
     private (string Member, ulong ClusterId, long Revision)? _successor;
 
+    /// <summary>Whether the next restored cluster starts under the seal of a promotion.</summary>
+    public bool SealsSuccessor { get; set; }
+
     public void CopyFrom(SimulatedStarts other) => _filled = new Dictionary<string, long>(other._filled);
 
     public bool IsFilled(string member) => _filled.ContainsKey(cluster.ClaimOf(member)?.Uid() ?? "");
@@ -155,6 +158,9 @@ public sealed class SimulatedStarts(MemoryApi api, SimulatedMembers cluster)
         cluster.Lines = [new MemberListItem(cluster.NextId++, next.Member, PeerUrlOf(next.Member), IsLearner: false)];
         cluster.Alarms.Clear();
         cluster.Discard(next.Revision);
+        if (SealsSuccessor)
+            cluster.SealIds.Add(Seals.OfPromotion(next.ClusterId));
+        SealsSuccessor = false;
     }
 
     private string PeerUrlOf(string member) =>

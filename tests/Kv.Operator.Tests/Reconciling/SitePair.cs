@@ -36,18 +36,24 @@ internal sealed class SitePair : IDisposable
 
     public string Story => $"SOURCE {Source.Tell()}\nSTANDBY {Standby.Tell()}";
 
-    public static async Task<SitePair> StartAsync(int replicas = 1, bool isCacheBehind = false)
+    public static async Task<SitePair> StartAsync(
+        int replicas = 1, bool isCacheBehind = false, Action<SitePair>? prepare = null)
     {
         var pair = new SitePair(replicas, isCacheBehind);
+        prepare?.Invoke(pair);
         await pair.UntilReadyAsync();
         return pair;
     }
+
+    public static string MessageOf(Harness world, string type) =>
+        world.Cluster!.Status.Conditions?.FirstOrDefault(each => each.Type == type)?.Message ?? "";
 
     public static string? ReasonOf(Harness world, string type) =>
         world.Cluster!.Status.Conditions?.FirstOrDefault(each => each.Type == type)?.Reason;
 
     public Task UntilReadyAsync() => UntilAsync(() => Source.IsInDesiredState() &&
-        ReasonOf(Source, "ArchiveReady") == "Archiving" && ReasonOf(Standby, "Promotable") == "Prepared");
+        ReasonOf(Source, "ArchiveReady") == "Archiving" &&
+        ReasonOf(Standby, "Promotable") == (Standby.Site!.HasEarlierImage ? "WithWarnings" : "Prepared"));
 
     public async Task StepAsync(int count = 1)
     {
@@ -94,8 +100,25 @@ internal sealed class SitePair : IDisposable
         return this;
     }
 
-    /// <summary>Replaces the old source with a standby of the promoted cluster.</summary>
-    public async Task TurnAroundAsync()
+    /// <summary>Makes the old source a standby in place, as the plugin does.</summary>
+    public async Task<SitePair> TurnAroundAsync()
+    {
+        (Source, Standby) = (Standby, Source);
+        Standby.Change(cluster =>
+        {
+            cluster.Spec.Standby = new() { Destination = SnapshotHarness.ToS3(), SetAside = cluster.Status.ClusterId };
+            cluster.Spec.Hibernated = cluster.Status.Archive?.Replaced == true ? null : true;
+        });
+        await UntilAsync(() => Standby.Cluster!.Status.ClusterId is null);
+        Standby.Members.Abandon();
+        Standby.Members.SealIds.Clear();
+        Standby.Change(cluster => cluster.Spec.Hibernated = null);
+        await UntilReadyAsync();
+        return this;
+    }
+
+    /// <summary>Deletes the old source, and creates it again as a standby of the promoted cluster.</summary>
+    public async Task RecreateAsStandbyAsync()
     {
         (Source, Standby) = (Standby, Source);
         KvClusterSpec spec = KubernetesJson.Clone(Standby.Cluster!.Spec);

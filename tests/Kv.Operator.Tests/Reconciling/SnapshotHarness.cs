@@ -70,6 +70,8 @@ internal sealed class SnapshotHarness : IDisposable
     /// <summary>The result of <c>snapshot check</c>.</summary>
     public string MissingRights { get; set; } = "{}";
 
+    public string MarkResult { get; set; } = """{"stops":true}""";
+
     /// <summary>The result of <c>archive verify</c>.</summary>
     public string ArchiveResult { get; set; } = """{"timeline":1,"revision":41,"keys":7,"leases":2}""";
 
@@ -254,7 +256,7 @@ internal sealed class SnapshotHarness : IDisposable
             "latest" or "check" or "list" when HasEarlierImage => "Unrecognized command",
             "copy" => Take(ValueOf(args, "--to"), ValueOf(args, "--owner"), Kept.ContainsKey(ValueOf(args, "--from"))),
             "verify" => ArchiveResult,
-            "mark-replaced" => "{}",
+            "mark-replaced" => MarkResult,
             "check" => MissingRights,
             "list" => List(ValueOf(args, "--in"), args.Any(IsAfter) ? ValueOf(args, "--after") : ""),
             "latest" => Latest(ValueOf(args, "--in"), ValueOf(args, "--before")),

@@ -43,7 +43,7 @@ public sealed class StandbyTests
         await pair.UntilAsync(() => SitePair.ReasonOf(pair.Standby, "Ready") == "ResumeUncertain");
         pair.Standby.Change(cluster => cluster.Spec.Storage.ResumeFrom = promoted.Status.ClusterId);
         await pair.UntilAsync(pair.Standby.IsInDesiredState);
-        await pair.TurnAroundAsync();
+        await pair.RecreateAsStandbyAsync();
 
         Assert.Equal(promoted.Status.ClusterId, pair.Source.Cluster!.Status.ClusterId);
         Assert.Equal("data-demo-0", Assert.Single(pair.Standby.Cluster!.Status.OldVolumes!).Name);
@@ -104,6 +104,7 @@ public sealed class StandbyTests
     public async Task A_sealed_source_keeps_its_image_and_after_a_forced_promotion_also_its_seal()
     {
         using SitePair pair = await SitePair.StartAsync();
+        pair.Standby.Site!.HasEarlierImage = true; // Its mark leaves the source running.
         await pair.AskAsync(PromotionMode.Switchover, confirms: false);
         pair.Seal();
         await pair.UntilAsync(() => pair.IsSealed);
@@ -201,52 +202,5 @@ public sealed class StandbyTests
 
         Assert.Equal(RestorePhase.Refused, pair.Restore.Status.Phase);
         Assert.Contains("spec.auth.enabled", pair.Restore.Status.Message, Ordinal);
-    }
-
-    [Fact]
-    public async Task A_switchover_waits_until_a_kubelet_has_what_the_spec_adds_to_members()
-    {
-        const string Trial = "demo-standby-trial";
-        using SitePair pair = await SitePair.StartAsync();
-        pair.Standby.Change(cluster => cluster.Spec.Pod =
-            KubernetesYaml.Deserialize<PodSpec>("containers: [{ name: side, image: typo }]"));
-        await pair.StepAsync(3);
-        pair.Standby.Api.Change<V1Pod>(Trial, pod => pod.Status.ContainerStatuses =
-            [new() { ContainerID = "1" }, new() { State = new() { Waiting = new() { Message = "no image typo" } } }]);
-        await pair.StepAsync();
-
-        await pair.AskAsync(PromotionMode.Switchover);
-        Assert.Equal(RestorePhase.Refused, pair.Restore.Status.Phase);
-        Assert.Contains("no image typo", pair.Restore.Status.Message, Ordinal);
-
-        pair.Standby.Api.Change<V1Pod>(Trial, pod => pod.Status.ContainerStatuses[1].State.Waiting.Message =
-            "container create failed: executable file `/only-a-trial` not found"); // CRI-O
-        await pair.StepAsync(5);
-        Assert.Equal("Prepared", SitePair.ReasonOf(pair.Standby, "Promotable"));
-        Assert.DoesNotContain(pair.Standby.Api.All<V1Pod>(), pod => pod.Name() == Trial);
-    }
-
-    [Fact]
-    public async Task A_standby_says_what_a_promotion_would_lack()
-    {
-        using SitePair pair = await SitePair.StartAsync();
-        (string Reason, Func<StandbyStatus, StandbyStatus?> Report)[] cases =
-        [
-            ("NoData", data => data with { State = StandbyState.HashMismatch }),
-            ("NoSpace", data => data with { DbSize = 1L << 40 }),
-            ("LoginMissing", data => data with { IsAuthEnabled = true }),
-            ("UsersMissing", data => data with { KvUsers = 1 }),
-            ("WithWarnings", data => data with { Authorities = "ABCD" }),
-        ];
-        foreach ((string reason, Func<StandbyStatus, StandbyStatus?> report) in cases)
-        {
-            pair.Standby.Site!.Reports = report;
-            await pair.StepAsync();
-            Assert.Equal(reason, SitePair.ReasonOf(pair.Standby, "Promotable"));
-        }
-
-        pair.Standby.Api.Forbids = entity => entity is V1Pod ? "a policy" : null;
-        await pair.StepAsync();
-        Assert.Equal("NotAllowed", SitePair.ReasonOf(pair.Standby, "Promotable"));
     }
 }

@@ -6,7 +6,8 @@ using Kv.Testing;
 namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>Switches back and forth while a client writes. Calls fail or arrive late, both operators die or have a
-/// rival, the bucket stalls, statuses are lost, old manifests return, and a person calls off at any moment.</summary>
+/// rival, the bucket stalls, statuses are lost, old manifests return, and a person calls off at any moment. In some
+/// worlds, one site has the image of 10.4.0.</summary>
 [Quick]
 public sealed class SwitchoverStormTests
 {
@@ -15,19 +16,29 @@ public sealed class SwitchoverStormTests
     public async Task No_write_is_lost_and_the_sites_never_both_accept_writes(int seed)
     {
         var random = new Random(seed);
-        using SitePair pair = await SitePair.StartAsync(random.Next(4) == 0 ? 3 : 1, isCacheBehind: true);
+        int earlierSite = random.Next(4);
+        using SitePair pair = await SitePair.StartAsync(
+            random.Next(3) == 0 ? 3 : 1,
+            isCacheBehind: true,
+            prepare: sites => sites.Both.ElementAtOrDefault(earlierSite)?.Site!.HasEarlierImage = true);
         var storm = new Storm(pair, random);
         for (int round = 0; round < 2; round++)
         {
             if (round > 0)
-                await pair.TurnAroundAsync();
+                await (random.Next(3) == 0 ? pair.RecreateAsStandbyAsync() : pair.TurnAroundAsync());
             for (int attempt = 0; !await storm.TrySwitchAsync(isCalm: attempt >= 3); attempt++)
                 Assert.True(attempt < 5, pair.Story);
 
-            await pair.UntilAsync(() => pair.Standby.IsInDesiredState());
+            await storm.FinishAsync();
             Assert.Equal(pair.Source.Members.Revision, pair.Standby.Site!.PromotedAt);
             Assert.True(pair.IsSealed, pair.Story);
+            Assert.Empty(pair.Standby.Members.SealIds);
+            if (pair.Source.Archive!.ReplacedBy is not null)
+                await pair.UntilAsync(() => pair.Source.Cluster!.Status.Phase == "Hibernated");
         }
+
+        string[] kept = [.. pair.Standby.Cluster!.Status.OldVolumes!.Select(each => $"{each.Name} {each.Recovery}")];
+        Assert.True(kept.Length == pair.Source.Cluster!.Spec.Replicas, $"{string.Join(", ", kept)}\n{pair.Story}");
     }
 
     private sealed class Storm(SitePair pair, Random random)
@@ -68,6 +79,33 @@ public sealed class SwitchoverStormTests
             });
             return false;
         }
+
+        /// <summary>The storm goes on while the other members join.</summary>
+        public async Task FinishAsync()
+        {
+            int wildSteps = random.Next(WildSteps);
+            for (int step = 0; step < wildSteps || !IsFinished(); step++)
+            {
+                if (step == 400)
+                    Assert.Fail(pair.Story);
+                SetWeather(isWild: step < wildSteps);
+                if (step < wildSteps)
+                    await DisturbAsync(pair.Both[random.Next(2)]);
+                await pair.StepAsync();
+
+                SimulatedMembers members = pair.Standby.Members;
+                bool isAlone = members.VoterCount < Math.Min(2, pair.Standby.Cluster!.Spec.Replicas);
+                if (isAlone && members.Serves() && members.SealIds.Count == 0 && !pair.Standby.Site!.HasEarlierImage)
+                    Assert.Fail($"One volume would hold a write.\n{pair.Story}");
+                if (!pair.IsSealed)
+                    Assert.Fail($"Both sites accept writes.\n{pair.Story}");
+            }
+
+            SetWeather(isWild: false);
+            await pair.UntilAsync(IsFinished);
+        }
+
+        private bool IsFinished() => pair.Standby.IsInDesiredState() && pair.Source.Cluster!.Status.ClusterId != null;
 
         private bool IsCalledOff() => pair.Restore.Status is { EndedAt: not null } status && (status.Plan is null ||
             (status.UnsealKey is not null && pair.Source.Cluster!.GetAnnotation(Names.Unseal) == status.UnsealKey));
@@ -153,8 +191,8 @@ public sealed class SwitchoverStormTests
                 case 9:
                     world.Members.Silent.UnionWith(world.Members.Members.Take(1).Select(SimulatedMembers.HostOf));
                     break;
-                case 10 when world.Api.All<V1Pod>().Any(pod => pod.Name() == "demo-standby"):
-                    world.Api.MarkDeleted<V1Pod>("demo-standby");
+                case 10 when world.Site!.Pod is { } pod:
+                    world.Api.MarkDeleted<V1Pod>(pod.Name());
                     break;
             }
         }

@@ -2148,7 +2148,7 @@ spec:
                 - message: "spec.snapshots.copyTo cannot set compression or encryption: a copy has the same bytes as its original"
                   rule: "!has(self.copyTo) || !(has(self.copyTo.compression) || has(self.copyTo.encryption))"
               standby:
-                description: "Makes a new cluster a standby, which follows another cluster's archive and serves no clients. Only a KvRestore promotes it. This field never stops a cluster that has formed."
+                description: "Makes a new cluster a standby, which follows another cluster's archive and serves no clients. Only a KvRestore promotes it. This field never stops a cluster that serves, unless a standby has replaced it."
                 type: object
                 required:
                 - destination
@@ -2160,7 +2160,7 @@ spec:
                     maxLength: 40
                     pattern: "^[a-z]([-a-z0-9]*[a-z0-9])?$"
                   destination:
-                    description: "The destination of the source's archive. To follow it, the credentials need only list and read."
+                    description: "The destination of the source's archive. To follow it, the credentials need only list and read. To stop the source after a promotion, they must also write below replaced/."
                     type: object
                     properties:
                       azure:
@@ -2333,6 +2333,12 @@ spec:
                     minLength: 1
                     maxLength: 253
                     pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                  leaseWaitSeconds:
+                    description: After a switchover, each lease lasts at least this long, so that its client can move. A renewal returns it to its own TTL. Defaults to 300.
+                    type: integer
+                    format: int32
+                    minimum: 0
+                    maximum: 86400
                   namespace:
                     description: "Namespace of the source. Defaults to this cluster's namespace."
                     type: string
@@ -2346,7 +2352,7 @@ spec:
                     maxLength: 253
                     pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                   setAside:
-                    description: ID of a deleted cluster of this name, whose volumes are set aside and kept. The volumes of any other cluster are resumed instead of starting a standby.
+                    description: ID of the cluster that gives way to the standby. Its volumes are kept. That is this cluster itself, once it is replaced or hibernated, or a deleted cluster of this name.
                     type: string
                     minLength: 1
                     maxLength: 16
@@ -2935,6 +2941,13 @@ spec:
                   replaced:
                     description: True if the archive says that a standby has taken over. The archiver then deletes nothing.
                     type: boolean
+                  replacedAt:
+                    description: Time when the operator first saw that.
+                    type: string
+                    format: date-time
+                  replacedBy:
+                    description: ID of the cluster that has taken over, if its mark proves that. This cluster then stops.
+                    type: string
                   reportedSettings:
                     description: Hash of the destination, recipients and credentials with which the archiver last reported.
                     type: string
@@ -3433,6 +3446,9 @@ spec:
               selector:
                 description: Label selector for the member pods. Autoscalers read it through the scale subresource.
                 type: string
+              setAside:
+                description: The ID that this cluster had when it last gave up its members to become a standby.
+                type: string
               settings:
                 description: The settings that the members fall back on. Set once the cluster has formed.
                 type: object
@@ -3581,6 +3597,9 @@ spec:
                     description: The timeline that the standby follows.
                     type: integer
                     format: int32
+                  users:
+                    description: "Hash of the names and permissions of the source's KvUsers."
+                    type: string
                   verifiedAt:
                     description: Time of that comparison.
                     type: string

@@ -41,7 +41,7 @@ public static class ClusterPlan
         new("recover quorum", ProgressReason.Recovering, RecoveryRules.Recover),
 
         // Only a recovery gives a standby its first member.
-        new("stand by", ProgressReason.Standby, SiteRules.StandBy),
+        new("stand by", ProgressReason.Standby, StandbyRules.StandBy),
 
         // Otherwise the next rule would start a second cluster.
         new("rebuild status", ProgressReason.Recalling, FormationRules.RebuildStatus),
@@ -54,6 +54,9 @@ public static class ClusterPlan
 
         // It must also work without a quorum.
         new("hibernate", ProgressReason.Hibernating, HibernationRules.Hibernate),
+
+        // Its members have stopped by now.
+        new("become standby", ProgressReason.Hibernating, SourceRules.BecomeStandby),
 
         // Later rules would start or replace the members.
         new("sleep", ProgressReason.Hibernated, HibernationRules.Sleep),
@@ -90,6 +93,9 @@ public static class ClusterPlan
     /// <summary>Answers alarms, finishes the change of members that has begun, and repairs.</summary>
     private static readonly PlanRule[] FinishChanges =
     [
+        // Clients wait for it, and it needs only a quorum.
+        new("open promoted cluster", ProgressReason.Recovering, PromotionRules.LiftSeal),
+
         // It needs only a quorum.
         new("move leader", ProgressReason.Rolling, LeaderRules.Move),
 
@@ -220,7 +226,7 @@ public static class ClusterPlan
         new("report failed rollout", ProgressReason.Rolling, TemplateRules.ReportFailure),
 
         // Such a cluster is still maintained, because it may be needed again.
-        new("report seal", ProgressReason.Recovering, SiteRules.Report),
+        new("report seal", ProgressReason.Recovering, SourceRules.Report),
     ];
 
     /// <summary>Waits for others. A problem that is known from elsewhere is reported instead.</summary>

@@ -25,7 +25,9 @@ public static class HibernationRules
             return null;
         return Running(context).Any()
             ? Enter(Stopping, record.Snapshot, "Stopping the members that a recovery has started.")
-            : new ClusterAction.Nothing("The cluster is hibernated. Set spec.hibernated to false to wake it.");
+            : new ClusterAction.Nothing(context.Desired.StopsItself
+                ? "The cluster has stopped, because a standby has replaced it."
+                : "The cluster is hibernated. Set spec.hibernated to false to wake it.");
     }
 
     public static ClusterAction? Wake(PlanContext context)
@@ -59,6 +61,8 @@ public static class HibernationRules
             return Block("etcd members belong to it, and may need the votes of its members.");
         if (context.OnDeletedVolume is { } doomed)
             return context.Wait($"{doomed.Name} to be replaced, because its deleted volume would go with its pod");
+        if (SourceRules.AwaitLastWrites(context) is { } wait)
+            return wait;
         if (context.Desired.WhyNoLastSnapshot is { } why)
             return Enter(Stopping, "", $"Stopping the members without a snapshot, because {why}.");
         if (!context.Quorum.Holds)

@@ -19,6 +19,10 @@ public static class RestoreChecks
         if (context.Desired.Seal is not null)
             return IsSealed;
 
+        // If the status is lost before a switchover is done, only the claim shows that it must not begin again.
+        if (recovery.Source == RecoverySource.Standby && VolumeOf(context, recovery) is { IsStandby: false })
+            return "The standby has been promoted already.";
+
         // An expiry far in the future means that the clock was set back.
         if (restore.ExpiresAt - context.Now is { } left && (left <= TimeSpan.Zero || left > 2 * PlanLife))
             return "The plan was not confirmed and begun in time.";

@@ -1,0 +1,56 @@
+using System.Globalization;
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Archives;
+using Kv.Operator.Objects;
+using Kv.Operator.Snapshots;
+
+namespace Kv.Operator.Sites;
+
+/// <summary>Builds the Jobs that mark the source's archive as replaced. The mark names the successor, and is signed
+/// with the archive's private key, so that write access to the bucket is not enough to stop a cluster.</summary>
+internal static class SourceMark
+{
+    /// <summary>A standby may have credentials that only read. Those of its own archive can write.</summary>
+    public static BackupFolder FolderOf(ClusterLayout layout)
+    {
+        var source = StoreAccess.Of(layout.Spec.Standby!.Destination);
+        bool sharesStore = layout.ArchiveDestination is { } own && StoreAccess.Of(own).IsSameStore(source);
+        return sharesStore ? ArchiverPod.FolderOf(layout) : StandbyPod.FolderOf(layout);
+    }
+
+    /// <summary>The facts are not flags, because the image of an earlier release would reject those.</summary>
+    public static V1Job Build(ClusterLayout layout, KvStandbyStatus promoted)
+    {
+        string name = $"mark-{ShortHash.Of($"{layout.Uid} {promoted.SourceId}")}"[..12];
+        V1Job job = Build(layout, name, [$"--cluster-id={promoted.SourceId}"]);
+        IList<V1EnvVar> variables = job.Spec.Template.Spec.Containers[0].Env;
+        variables.Add(new V1EnvVar { Name = "KV_REPLACED_BY", Value = layout.Cluster.Status.ClusterId });
+        if (promoted.Revision?.ToString(CultureInfo.InvariantCulture) is { } revision)
+            variables.Add(new V1EnvVar { Name = "KV_REPLACED_AT_REVISION", Value = revision });
+        return job;
+    }
+
+    public static V1Job BuildTrial(ClusterLayout layout, string name, string? sourceId) =>
+        Build(layout, name, [$"--cluster-id={sourceId}", "--dry-run"]);
+
+    /// <summary>Whether the Job's result says that the mark stops the source. Otherwise it only warns.</summary>
+    public static bool Stops(string output) => JobResult.Parse<MarkResult>(output)?.Stops == true;
+
+    /// <summary>The last revision of the source that a promoted member has; null if its pod does not say.</summary>
+    public static long? RevisionIn(V1Pod? member)
+    {
+        V1ContainerStateTerminated? promotion = member?.Status.InitContainerStatuses
+            ?.FirstOrDefault(each => each.Name == VolumePreparation.PromoteContainer)?.State?.Terminated;
+        return promotion?.ExitCode == 0 ? JobResult.Parse<StandbyStatus>(promotion.Message)?.Revision : null;
+    }
+
+    private static V1Job Build(ClusterLayout layout, string name, string[] flags)
+    {
+        V1Job job = FolderOf(layout).Job(name, ["archive", "mark-replaced", StandbyPod.FromFlag(layout), .. flags]);
+        job.Spec.Template.Spec.Containers[0].Env.Add(StandbyPod.IdentityVariable(layout));
+        return job;
+    }
+
+    private sealed record MarkResult(bool Stops);
+}
