@@ -113,15 +113,19 @@ internal sealed class CheckpointSchedule(LeaseStore leases, LeaseExpiryOptions o
         long remaining = (expiry - now + Second - 1) / Second;
         if (gap == Lease.Inherited && LeaseCheckpoint.Decode(stored, _leadership.PreviousTerm) is > 0 and var before)
             remaining = Math.Min(remaining, before);
-        var checkpoint = new LeaseCheckpoint(lease.Id, remaining, _leadership.Term);
-        if (remaining < lease.Ttl && checkpoint.Encoded != stored && TryMarkPending(lease, expiry))
+
+        // A wait counts down too, or each new leader would begin it again.
+        bool isWait = lease.IsWaiting && remaining > lease.Ttl;
+        var checkpoint = new LeaseCheckpoint(lease.Id, remaining, _leadership.Term) { IsWait = isWait };
+        if ((remaining < lease.Ttl || isWait) && checkpoint.Encoded != stored && TryMarkPending(lease, expiry))
         {
             _batch.Add(checkpoint);
             _earlyCount += isEarly ? 1 : 0;
         }
 
         // The steps grow with the term, so that at least half of a short term counts.
-        long step = Math.Min(now - _leadership.Start, Math.Min(lease.Ttl * Second / StepsPerTtl, IntervalMax));
+        long span = (isWait ? remaining : lease.Ttl) * Second;
+        long step = Math.Min(now - _leadership.Start, Math.Min(span / StepsPerTtl, IntervalMax));
         return now + Math.Max(step, Math.Max(Second, leases.Count * TicksPerRow));
     }
 

@@ -34,6 +34,9 @@ internal sealed class Lease(long id, long loggedTtl, long ttl, long remainingTtl
         set => Volatile.Write(ref _remainingTtl, value);
     }
 
+    /// <summary>Whether a promotion has given the lease more than its TTL, until its first renewal.</summary>
+    public bool IsWaiting => RemainingTtl > Ttl;
+
     /// <summary>The longest time between two renewals that this leader has seen, in seconds.</summary>
     public int RenewalGap
     {

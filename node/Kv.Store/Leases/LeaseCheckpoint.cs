@@ -7,18 +7,23 @@ namespace Kv.Store.Leases;
 /// </para>
 /// <code>
 /// | 1 | term, 29 bits | seconds, 34 bits |
-/// </code></summary>
+/// </code>
+/// A value above the lease's TTL cannot end it early, so it is stored as it is, and every leader uses it. A promoted
+/// standby's leases start with such a value, and wait for their clients.</summary>
 public readonly record struct LeaseCheckpoint(long Id, long RemainingTtl, ulong Term)
 {
     private const int SecondsBits = 34;
     private const long SecondsMask = (1L << SecondsBits) - 1;
     private const ulong TermMask = (1UL << (63 - SecondsBits)) - 1;
 
+    /// <summary>Whether <see cref="RemainingTtl"/> is above the lease's TTL.</summary>
+    public bool IsWait { get; init; }
+
     /// <summary>The value for etcd's field <c>remaining_TTL</c>.</summary>
-    public long Encoded => Prefix(Term) | RemainingTtl;
+    public long Encoded => IsWait ? RemainingTtl : Prefix(Term) | RemainingTtl;
 
     /// <summary>Returns the seconds from which the successor of <paramref name="term"/>'s leader continues, or 0 if it
-    /// must grant the full TTL. A positive value comes from etcd or from an earlier release.</summary>
+    /// must grant the full TTL. A positive value is a wait, or comes from etcd or an earlier release.</summary>
     internal static long Decode(long encoded, ulong term) =>
         encoded >= 0 ? encoded : (encoded & ~SecondsMask) == Prefix(term) ? encoded & SecondsMask : 0;
 

@@ -252,11 +252,18 @@ public sealed class LeaseExpiryTracker
         if (lease.LeadershipEpoch == _reign)
             return; // already scheduled by Promote
         lease.LeadershipEpoch = _reign;
-        ScheduleCheck(lease, lease.Expiry);
+        ScheduleCheck(lease, NextCheckOf(lease, now));
         _checkpoints.Add(lease, now);
     }
 
     private void ScheduleCheck(Lease lease, long time) => _looks.Enqueue(lease, time);
+
+    // The first renewal of a waiting lease brings its expiry forward, to no less than one TTL from now.
+    private static long NextCheckOf(Lease lease, long now)
+    {
+        long latest = lease.IsWaiting ? now + (lease.Ttl * TimeSpan.TicksPerSecond) : Never;
+        return Math.Min(latest, lease.Expiry);
+    }
 
     /// <summary>Returns true if the lease has expired and should be revoked, including retries. Otherwise schedules a
     /// check at its expiry time.</summary>
@@ -269,7 +276,7 @@ public sealed class LeaseExpiryTracker
                 return true;
             if (expiry > now)
             {
-                ScheduleCheck(lease, expiry);
+                ScheduleCheck(lease, NextCheckOf(lease, now));
                 return false;
             }
 

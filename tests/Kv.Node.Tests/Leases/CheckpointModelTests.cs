@@ -78,6 +78,43 @@ public sealed class CheckpointModelTests : IDisposable
         Assert.InRange(cleared, 1, 256);
     }
 
+    [Theory]
+    [InlineData(1000, false)]
+    [InlineData(20, false)]
+    [InlineData(20, true)]
+    public void A_wait_is_neither_shortened_nor_repeated_by_elections(int termSeconds, bool skipsTerms)
+    {
+        const int Wait = 300;
+        GrantWaiting(ttl: 15, Wait);
+        for (int pass = 1; RunPass() == 0; pass++)
+        {
+            Assert.True(_time.Elapsed.TotalSeconds < 2.5 * Wait, "The lease did not end.");
+            if (pass % (2 * termSeconds) != 0)
+                continue;
+            Elect();
+            if (skipsTerms)
+                Elect();
+        }
+
+        Assert.True(_time.Elapsed.TotalSeconds >= Wait);
+        Assert.InRange(_rows, 1, Wait / 2);
+    }
+
+    [Fact]
+    public void The_first_renewal_ends_a_wait()
+    {
+        GrantWaiting(ttl: 15, wait: 300);
+        for (int pass = 0; pass < 100; pass++)
+            Assert.Equal(0, RunPass());
+        TimeSpan renewed = _time.Elapsed;
+
+        Renew(1);
+
+        while (RunPass() == 0)
+            Assert.True((_time.Elapsed - renewed).TotalSeconds < 15, "The lease still waits.");
+        Assert.Equal(15, (_time.Elapsed - renewed).TotalSeconds);
+    }
+
     public void Dispose() => _disk.Dispose();
 
     private void Elect()
@@ -85,6 +122,13 @@ public sealed class CheckpointModelTests : IDisposable
         _term++;
         _disk.Backend.SetConsistentIndex(_term, _term);
         _tracker.Promote(_term, TimeSpan.FromSeconds(1));
+    }
+
+    private void GrantWaiting(long ttl, long wait)
+    {
+        _leases.Grant(1, ttl, out _);
+        _leases.Checkpoint(1, wait);
+        Elect();
     }
 
     private void Renew(long id)
