@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using Kv.Backup.Cli.Age;
 using Kv.Backup.Cli.Clouds;
 using ZstdSharp;
@@ -39,4 +40,11 @@ public sealed class BackupFormats : IBackupFormats
 
     public Stream Decompress(Stream content, string name, byte[] start) =>
         new DecompressingReader(content, name, start);
+
+    public IReadOnlyDictionary<string, string> Sign(byte[] message, string? identities) =>
+        AgeKeys.ParseIdentities(identities).DistinctBy(AgeKeys.RecipientOf)
+            .ToDictionary(AgeKeys.RecipientOf, key => Convert.ToBase64String(AgeSignature.Sign(key, message)));
+
+    public bool Verify(byte[] message, string recipient, string signature) => Base64.IsValid(signature)
+        && AgeSignature.Verify(AgeKeys.ParseRecipient(recipient), message, Convert.FromBase64String(signature));
 }

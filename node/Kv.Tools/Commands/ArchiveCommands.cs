@@ -37,7 +37,8 @@ public sealed class ArchiveCommands
             new ArchiveRunCommand(job, formats, error).Build(), reading.List(print), reading.Restore(),
             reading.Verify(), new UndoCommand(job, new ArchiveSource(disk, formats), output).Build(),
             new HistoryCommand(job, new ArchiveSource(disk, formats), error, print).Build(),
-            .. new StandbyCommands(job, disk, new ArchiveSource(disk, formats)).Build(),
+            .. new StandbyCommands(job, disk, new ArchiveSource(disk, formats), formats).Build(),
+            new LostWritesCommand(job, new ArchiveSource(disk, formats), print).Build(),
         ];
     };
 

@@ -64,6 +64,8 @@ internal sealed class ArchiveRunCommand(JobCommand job, IBackupFormats? formats,
             KeepFor = ReadDuration(parsed, _keep),
             BaseInterval = ReadDuration(parsed, _bases),
             Owner = parsed.GetValue(_owner) is { Length: > 0 } owner ? owner : null,
+            ClusterId = _cluster.Read(parsed).ClusterId is not 0 and var id ? $"{id:x}" : null,
+            Formats = formats,
             Encoder = _encoding.CreateEncoder(parsed),
             Recipients = string.Join(
                 ',',

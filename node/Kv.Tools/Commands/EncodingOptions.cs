@@ -37,9 +37,10 @@ internal sealed class EncodingOptions(IBackupFormats? formats)
             ?? throw new BackupProgramNeededException("compression and encryption");
     }
 
-    public SnapshotDecoding CreateDecoding(ParseResult parsed) => new(
-        formats,
-        () => parsed.GetValue(Identity) is { } path
-            ? UserFile.ReadText(path)
-            : Environment.GetEnvironmentVariable(IdentityVariable));
+    /// <returns>The text of the identity file; null if none was given.</returns>
+    public string? ReadIdentities(ParseResult parsed) => parsed.GetValue(Identity) is { } path
+        ? UserFile.ReadText(path)
+        : Environment.GetEnvironmentVariable(IdentityVariable);
+
+    public SnapshotDecoding CreateDecoding(ParseResult parsed) => new(formats, () => ReadIdentities(parsed));
 }

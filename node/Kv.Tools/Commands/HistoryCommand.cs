@@ -1,8 +1,6 @@
 using System.CommandLine;
-using System.Text;
 using Kv.Backup;
 using Kv.Ctl.Formats;
-using Kv.Ctl.Parsing;
 using Kv.Primitives;
 
 namespace Kv.Tools.Commands;
@@ -12,12 +10,10 @@ namespace Kv.Tools.Commands;
 internal sealed class HistoryCommand(
     JobCommand job, ArchiveSource source, TextWriter error, Func<ParseResult, ResultTable, int> print)
 {
-    private const int ChangesMax = 100_000;
-
     private readonly ClusterOptions _cluster = new("to wait until the archive has its latest writes");
     private readonly Option<string?> _key = new("--of") { Description = "the key whose changes to list" };
     private readonly Option<string?> _prefix = new("--prefix") { Description = "instead, the prefix of the keys" };
-    private readonly Option<string?> _limit = new("--limit") { Description = "list the newest so many; default: 1000" };
+    private readonly Option<string?> _limit = ChangeReport.CreateLimit();
     private readonly Option<string?> _timeline = new("--timeline") { Description = "only this timeline" };
 
     private readonly Option<string?> _since = new("--since")
@@ -40,13 +36,12 @@ internal sealed class HistoryCommand(
         if (key is "" || (key is null) == (prefix is null))
             throw new CommandFailedException("give either a key with --of, or a --prefix");
         var history = new KeyHistory(
-            RawText.Encode(key ?? prefix),
-            isPrefix: key is null,
-            (int)(TargetOptions.ReadNumber(parsed, _limit, ChangesMax) ?? 1000));
+            RawText.Encode(key ?? prefix), isPrefix: key is null, ChangeReport.ReadLimit(parsed, _limit));
+        var report = new ChangeReport(history, error);
         (long since, long? timeline) = (ReadSince(parsed), TargetOptions.ReadNumber(parsed, _timeline, int.MaxValue));
         string sought = timeline is null ? "archive" : $"timeline {timeline}";
         RestoreTarget latest = await AskClusterAsync(parsed, token);
-        bool isWhole = await source.TryOutAsync(parsed, async (folder, replay) =>
+        return await source.TryOutAsync(parsed, async (folder, replay) =>
         {
             ArchiveReader archive = await source.OpenAsync(parsed, folder, latest, new ClusterAccess(), token);
             TimelineWindow[] windows =
@@ -55,36 +50,11 @@ internal sealed class HistoryCommand(
                 throw new CommandFailedException($"{folder.Url} holds no {sought}");
             if (archive.IsBehind(latest))
                 await error.WriteLineAsync($"The archive lacks writes up to revision {latest.ClusterRevision}.");
-            bool isSound = await IsSoundAsync(archive.Contents.NewestLoss);
+            await report.NoteAsync(archive.Contents.NewestLoss?.Message);
             foreach (TimelineWindow window in windows.Where(each => each.Until.Time >= since || each == windows[^1]))
-                isSound &= await SearchAsync(history, window, since, replay, token);
-            return isSound;
+                await report.SearchAsync(window, since, replay, token);
+            return await report.PrintAsync(table => print(parsed, table));
         });
-        if (history is { Changes.Count: 0, MissingKey: { } unread })
-            throw unread; // An empty list would say that nothing has changed.
-        if (history.Omitted > 0)
-            await error.WriteLineAsync($"{history.Omitted} earlier changes are not listed. Raise --limit to see them.");
-        int exit = print(parsed, TableOf(history.Changes));
-        if (history.MissingKey is { } missing)
-            throw missing;
-        return isWhole ? exit : throw new CommandFailedException("the archive is damaged, so changes may be missing");
-    }
-
-    private async Task<bool> SearchAsync(
-        KeyHistory history, TimelineWindow window, long since, Replay replay, CancellationToken token)
-    {
-        await error.WriteLineAsync($"The {window}.");
-        IReadOnlyList<string> skipped = await history.AddAsync(window, since, replay, token);
-        foreach (string part in skipped)
-            await error.WriteLineAsync(part);
-        return !history.HasMetDamage && window.Damage is null;
-    }
-
-    private async Task<bool> IsSoundAsync(Exception? damage)
-    {
-        if (damage is not null)
-            await error.WriteLineAsync($"Warning: {damage.Message}.");
-        return damage is null;
     }
 
     // An unreachable cluster only causes a warning, because the history is most needed during an outage.
@@ -111,31 +81,4 @@ internal sealed class HistoryCommand(
         var text => throw new CommandFailedException(
             $"--since must be a time with its zone, such as 2026-01-31T12:00:00Z, or an age such as 2h, not '{text}'"),
     };
-
-    private static string WordOf(KeyOperation operation) => operation switch
-    {
-        KeyOperation.Create => "create",
-        KeyOperation.Update => "update",
-        KeyOperation.Delete => "delete",
-        KeyOperation.LeaseRevoked => "lease-revoked",
-        _ => "lease-expired",
-    };
-
-    private static ResultTable TableOf(IEnumerable<KeyChange> changes) => new(
-        [
-            new("time", "Time", "time"), new("timeline", "Timeline", "timeline"),
-            new("revision", "Revision", "revision"), new("user", "User", "user"),
-            new("operation", "Operation", "operation"), new("key", "Key", "key"),
-            new("value bytes", "Value bytes", "valueBytes"), new("state before", "State before", "revisionBefore"),
-        ],
-        [
-            .. changes.Select(each => new Cell[]
-            {
-                new(ArchiveTime.ToText(each.Time)), new(each.Timeline), new(each.Revision),
-                new(GoString.Escape(Encoding.UTF8.GetBytes(each.User)), each.User is "" ? "-" : null),
-                new(WordOf(each.Operation)), new(GoString.Escape(each.Key.Span)), new(each.ValueBytes),
-                new(each.Revision - 1, $"--timeline={each.Timeline} --to-revision={each.Revision - 1}"),
-            }),
-        ],
-        IsList: true);
 }

@@ -7,13 +7,14 @@ using Kv.Tools.DataFiles;
 namespace Kv.Tools.Commands;
 
 /// <summary>The commands of a standby and of its source: follow, promote, seal and mark-replaced.</summary>
-internal sealed class StandbyCommands(JobCommand job, IDisk disk, ArchiveSource source)
+internal sealed class StandbyCommands(JobCommand job, IDisk disk, ArchiveSource source, IBackupFormats? formats)
 {
     private const long GarbageBytesMin = 4 << 20;
 
     private long _liveBytes;
 
-    public Command[] Build() => [Follow(), Promote(), Seal(), MarkReplaced()];
+    public Command[] Build() =>
+        [Follow(), new PromoteCommand(job, disk).Build(), Seal(), new MarkCommand(job, source, formats).Build()];
 
     private Command Follow()
     {
@@ -56,7 +57,7 @@ internal sealed class StandbyCommands(JobCommand job, IDisk disk, ArchiveSource 
             for ((StandbyState, string?, string?)? logged = null; ;)
             {
                 TimeSpan pause = await follower.StepAsync(stop);
-                StandbyStatus status = follower.Status;
+                StandbyStatus status = follower.Status with { Rights = null };
                 if (logged != (status.State, status.Problem, status.Seal))
                     await job.Error.WriteLineAsync($"{TimeProvider.System.GetUtcNow():u} {SnapshotJson.Of(status)}");
                 logged = (status.State, status.Problem, status.Seal);
@@ -92,43 +93,6 @@ internal sealed class StandbyCommands(JobCommand job, IDisk disk, ArchiveSource 
         _ => null,
     };
 
-    private Command Promote()
-    {
-        var member = new MemberOptions(Environment.GetEnvironmentVariable);
-        var seal = new Option<string?>("--seal")
-        {
-            Description = "the ID of the source's seal, which the standby must match; the revision is kept",
-        };
-        var force = new Option<bool>("--force")
-        {
-            Description = "promote without a seal, and lose what was not replayed (requires --bump-revision)",
-        };
-        var command = new Command("promote", "Turns a stopped standby into a data directory") { seal, force };
-        return job.DefineWatched(member.AddTo(command), async (parsed, token) =>
-        {
-            RestoreOptions options = member.Read(parsed);
-            bool raises = options.BumpRevision > 0 || options.MinRevision > 0;
-            if (parsed.GetValue(force) != parsed.GetValue(seal) is null || parsed.GetValue(force) != raises)
-                throw new CommandFailedException("pass either --seal, or --force with --bump-revision");
-
-            // A pod runs this at every start, and its member must not depend on the standby's files.
-            var data = new DataDirectory(disk, options.DataDirectory);
-            if (data.HoldsMember && member.HasMarkerFlag(parsed))
-                return $"{options.DataDirectory} holds a member: nothing to promote";
-            data.RequireNoMember();
-
-            IDisk owned = OwnerKeepingDisk.For(disk, options.DataDirectory);
-            using var directory = new StandbyDirectory(owned, options.DataDirectory);
-            directory.RequireRecord(); // before the lock creates any file
-            await directory.LockAsync(job.Error, token);
-            StandbyStatus status =
-                new StandbyPromotion(owned, directory, DiskSpaceCheck.FreeBytesAt).Run(options, parsed.GetValue(seal));
-            if (!member.HasMarkerFlag(parsed))
-                directory.Delete();
-            return SnapshotJson.Of(status);
-        });
-    }
-
     private Command Seal()
     {
         var cluster = new ClusterOptions();
@@ -146,25 +110,6 @@ internal sealed class StandbyCommands(JobCommand job, IDisk disk, ArchiveSource 
             long revision = await ClusterSeal.SetAsync(cluster.Read(parsed), id, !parsed.GetValue(lift), token);
             return $"the cluster has {(parsed.GetValue(lift) ? "no seal" : $"the seal {id}")} at revision {revision}";
         });
-    }
-
-    private Command MarkReplaced()
-    {
-        Option<string> cluster = Required("--cluster-id", "the ID of the replaced cluster, in hexadecimal");
-        var command = new Command("mark-replaced", "Tells a cluster's archiver that a standby has taken over")
-        {
-            cluster,
-        };
-        return job.Define(source.AddTo(command, replays: false), (parsed, token) =>
-            source.UseAsync(parsed, async folder =>
-            {
-                string id = $"{ClusterOptions.ReadClusterId(parsed.GetValue(cluster)):x}";
-                if ((await ArchiveContents.ReadAsync(folder, token)).RelatedTo(id, owner: null).Count == 0)
-                    throw new CommandFailedException($"{folder.Url} holds no timeline of the cluster {id}");
-                using var mark = new MemoryStream("kv"u8.ToArray());
-                await folder.Store.CreateAsync(folder.ReplacedKey(id), StoredObject.NoMetadata, mark, token);
-                return $$"""{"replaced":"{{id}}"}""";
-            }));
     }
 
     private static Option<string> Required(string name, string description) =>

@@ -43,7 +43,7 @@ public sealed class StandbyCommandTests : IDisposable
         ApiException unrenewed = await Assert.ThrowsAsync<ApiException>(() => client.CallAsync<LeaseKeepAliveResponse>(
             "Lease/LeaseKeepAlive", new LeaseKeepAliveRequest { ID = Convert.ToInt64(lease, 16) }));
         Assert.Contains("sealed", unrenewed.Message, Ordinal);
-        await standby.UntilAsync(status => status["seal"] is not null);
+        Assert.True((bool?)(await standby.UntilAsync(status => status["seal"] is not null))["isEncrypted"]);
         Assert.Contains("kv_standby_revision 3\n", await standby.GetAsync("/metrics"), Ordinal);
         await standby.MustStopCleanlyAsync();
         await using (NodeProcess early = await NodeProcess.StartToFailAsync(NodeProgram.Ours, next))
@@ -63,6 +63,45 @@ public sealed class StandbyCommandTests : IDisposable
         Assert.Equal("app\n", (await CtlAsync(promoted, "role list")).Output);
         Assert.Matches("\"revision\":4", (await CtlAsync(promoted, $"put b c --lease={lease} -w json")).Output);
         await archiver.UntilAsync(status => (bool?)status["replaced"] == true);
+    }
+
+    [Fact]
+    public async Task A_sealed_promotion_gains_a_voter_before_it_takes_writes_and_its_leases_wait()
+    {
+        var first = new NodeSettings(_folder["standby"]);
+        long lease = await FollowSealedSourceAsync(first.DataDirectory);
+        string[] promote =
+        [
+            "archive", "promote", Seal, $"--data-dir={first.DataDirectory}", $"--data-marker={_folder["marker"]}",
+            "--name=m1", $"--initial-cluster=m1={first.PeerUrl}", $"--initial-advertise-peer-urls={first.PeerUrl}",
+        ];
+        Dictionary<string, string> variables =
+            new() { ["KV_PROMOTE_SEALED"] = "true", ["KV_PROMOTE_LEASE_WAIT"] = "3600s" };
+        ProgramRun promoted = await ProgramRun.StartAsync(NodeProgram.Ours.File, promote, environment: variables);
+        Assert.Equal(3600, Json(promoted).GetProperty("leaseWaitSeconds").GetInt64());
+        Assert.DoesNotContain("rights", promoted.Output, Ordinal);
+        Assert.Equal(promoted.Output, (await NodeProgram.Ours.RunAsync(promote)).Output);
+
+        await using NodeProcess leader = await NodeProcess.StartAsync(NodeProgram.Ours, first);
+        await using NodeProcess second = await AddVoterAsync(leader);
+        using var client = new ApiClient(second.Url);
+        StatusResponse status = await client.CallAsync<StatusResponse>("Maintenance/Status", new StatusRequest());
+        string seal = Seals.OfPromotion(status.Header.ClusterId);
+        Assert.Equal(seal, Json(promoted).GetProperty("newSeal").GetString());
+        Assert.Equal(2, status.Errors.Count(error => error.Contains("SEALED", Ordinal)));
+        Assert.Contains("sealed", (await CtlAsync(second, "put a b")).Errors, Ordinal);
+        using var http = new HttpClient();
+        foreach (NodeProcess member in new[] { leader, second })
+            await http.GetStringAsync(new Uri(member.Url, "/readyz"), TestContext.Current.CancellationToken);
+
+        (await ArchiveAsync("seal", "--lift", $"--seal={seal}", $"--endpoints={leader.Url}")).MustSucceed();
+        (await CtlAsync(second, "put a b")).MustSucceed();
+        Assert.InRange(await RemainingAsync(), 3000, 3610);
+        (await CtlAsync(second, $"lease keep-alive --once {lease:x}")).MustSucceed();
+        Assert.InRange(await RemainingAsync(), 1, 600);
+
+        async Task<long> RemainingAsync() => (await client.CallAsync<LeaseTimeToLiveResponse>(
+            "Lease/LeaseTimeToLive", new LeaseTimeToLiveRequest { ID = lease })).TTL;
     }
 
     [Fact]
@@ -89,6 +128,46 @@ public sealed class StandbyCommandTests : IDisposable
     }
 
     public void Dispose() => _folder.Dispose();
+
+    /// <returns>The ID of a lease with a TTL of ten minutes.</returns>
+    private async Task<long> FollowSealedSourceAsync(string dataDirectory)
+    {
+        await using NodeProcess source = await NodeProcess.StartAsync(NodeProgram.Ours, new(_folder["source"]));
+        await using var archiver = new ArchiverProcess([$"--endpoints={source.Url}", $"--to={Url}", "--compress"]);
+        await archiver.UntilAsync(revision: 1);
+        await using var standby = new ArchiverProcess([$"--from={Url}", $"--data-dir={dataDirectory}"], follows: true);
+        using var client = new ApiClient(source.Url);
+        var grant = new LeaseGrantRequest { TTL = 600 };
+        long lease = (await client.CallAsync<LeaseGrantResponse>("Lease/LeaseGrant", grant)).ID;
+        (await ArchiveAsync("seal", Seal, $"--endpoints={source.Url}")).MustSucceed();
+        Assert.False((bool?)(await standby.UntilAsync(status => status["seal"] is not null))["isEncrypted"]);
+        await standby.MustStopCleanlyAsync();
+        return lease;
+    }
+
+    private async Task<NodeProcess> AddVoterAsync(NodeProcess leader)
+    {
+        var settings = new NodeSettings(_folder["second"]) { Name = "m2", IsJoining = true };
+        settings = settings with { InitialCluster = $"m1={leader.Settings.PeerUrl},m2={settings.PeerUrl}" };
+        using var client = new ApiClient(leader.Url);
+        var add = new MemberAddRequest { PeerURLs = { settings.PeerUrl }, IsLearner = true };
+        ulong id = (await client.CallAsync<MemberAddResponse>("Cluster/MemberAdd", add)).Member.ID;
+        NodeProcess learner = await NodeProcess.StartAsync(NodeProgram.Ours, settings);
+        try
+        {
+            // The leader refuses until the learner has caught up.
+            ProgramRun vote = await CtlAsync(leader, $"member promote {id:x}");
+            for (int attempt = 0; vote.ExitCode != 0 && attempt < 100; attempt++)
+                vote = await CtlAsync(leader, $"member promote {id:x}");
+            vote.MustSucceed();
+            return learner;
+        }
+        catch
+        {
+            await learner.DisposeAsync();
+            throw;
+        }
+    }
 
     private static Task<ProgramRun> ArchiveAsync(params string[] words) =>
         NodeProgram.Ours.RunAsync(["archive", .. words]);

@@ -12,7 +12,7 @@ internal sealed class ArchiveWorld : IAsyncDisposable
     private static readonly SnapshotDecoding Plain = new(formats: null, () => null);
 
     private readonly TempDirectory _scratch = new();
-    private readonly Dictionary<int, (LogArchiver Log, ArchiveUpkeep Upkeep)> _archivers = [];
+    private readonly Dictionary<int, (LogArchiver Log, MarkWatcher Marks, ArchiveUpkeep Upkeep)> _archivers = [];
     private int _restores;
 
     public ArchiveWorld(int founders = 3, int seed = 1)
@@ -49,7 +49,7 @@ internal sealed class ArchiveWorld : IAsyncDisposable
 
     public string? RetentionProblem => Archiver(0).Upkeep.RetentionProblem;
 
-    public bool? IsReplaced => Archiver(0).Upkeep.IsReplaced;
+    public bool? IsReplaced => Archiver(0).Marks.IsReplaced;
 
     public string Story => string.Join('\n', Log.TakeLast(40));
 
@@ -67,6 +67,7 @@ internal sealed class ArchiveWorld : IAsyncDisposable
     public async Task KeepUpAsync(int archiver = 0)
     {
         await TryAsync(Archiver(archiver).Log.RenewHoldsAsync);
+        await TryAsync(token => Archiver(archiver).Marks.StepAsync(Archiver(archiver).Log.Progress, token));
         await TryAsync(Archiver(archiver).Upkeep.StepAsync);
     }
 
@@ -151,12 +152,13 @@ internal sealed class ArchiveWorld : IAsyncDisposable
         _scratch.Dispose();
     }
 
-    private (LogArchiver Log, ArchiveUpkeep Upkeep) Archiver(int number)
+    private (LogArchiver Log, MarkWatcher Marks, ArchiveUpkeep Upkeep) Archiver(int number)
     {
         if (_archivers.TryGetValue(number, out var running))
             return running;
         var archiver = new LogArchiver(Folder, Cluster, Options);
-        return _archivers[number] = (archiver, new ArchiveUpkeep(archiver, Folder, Cluster, Options));
+        var marks = new MarkWatcher(Folder, Options);
+        return _archivers[number] = (archiver, marks, new ArchiveUpkeep(archiver, marks, Folder, Cluster, Options));
     }
 
     private async Task TryAsync(Func<CancellationToken, Task> step)

@@ -1,3 +1,4 @@
+using Authpb;
 using Etcdserverpb;
 using Google.Protobuf;
 using Kv.Backup;
@@ -181,6 +182,27 @@ public sealed class StandbyTests
             await world.CatchUpAsync();
 
         Assert.True(world.IsReplaced);
+    }
+
+    [Fact]
+    public async Task A_standby_reports_the_rights_of_KvUsers_also_after_a_restart()
+    {
+        await using var world = new ArchiveWorld(founders: 1);
+        using SteppedStandby standby = await StartAsync(world);
+        Assert.Empty(standby.Status.Rights!.ByUser!);
+        var read = new Permission { Key = ByteString.CopyFromUtf8("/shop") };
+        world.Cluster.Propose(new() { AuthRoleAdd = new() { Name = "other" } });
+        world.Cluster.Propose(new() { AuthRoleAdd = new() { Name = "kvuser:shop" } });
+        await standby.UntilAsync(status => status.KvUsers == 1);
+
+        world.Cluster.Propose(new() { AuthRoleGrantPermission = new() { Name = "kvuser:shop", Perm = read } });
+
+        var expected = UserRights.Of([new("shop", [read])]);
+        await standby.UntilAsync(status => status.Rights!.Digest == expected.Digest);
+        standby.Crash();
+        await standby.StepAsync();
+        Assert.Equal(expected.ByUser, standby.Status.Rights.ByUser);
+        Assert.False(standby.Status.IsEncrypted);
     }
 
     private static async Task<SteppedStandby> StartAsync(ArchiveWorld world)

@@ -15,6 +15,7 @@ public sealed partial class ArchiveContents
     private readonly Dictionary<string, Timeline> _timelines = [];
     private readonly SortedSet<int> _numbers = [];
     private readonly Dictionary<int, ArchiveDamagedException> _unreadable = [];
+    private readonly HashSet<string> _markKeys = [];
     private int _recordCount;
     private int _segmentCount;
 
@@ -85,6 +86,46 @@ public sealed partial class ArchiveContents
         return [.. related.OrderBy(each => each.Number)];
     }
 
+    /// <summary>Whether a standby has replaced the timeline's cluster or a related one, and an unrelated cluster has
+    /// been archived here since. That happens when a replaced site becomes a standby, and is promoted.</summary>
+    public bool IsSuperseded(Timeline timeline)
+    {
+        if (_markKeys.Count == 0 || Restorable is not [.., var newest] || newest.Number <= timeline.Number)
+            return false;
+        IReadOnlyList<Timeline> line = RelatedTo(timeline.Record!.ClusterId, timeline.Record.Owner);
+        return !line.Contains(newest)
+            && line.Any(each => _markKeys.Contains(_folder.ReplacedKey(each.Record!.ClusterId)));
+    }
+
+    /// <summary>The owner under which a cluster is archived. An operator that has lost its status may pass the owner
+    /// of a superseded cluster again. That must not make the two clusters related.</summary>
+    /// <param name="given">The value of --owner.</param>
+    public string? OwnerOf(string clusterId, string? given)
+    {
+        IReadOnlyList<Timeline> own = RelatedTo(clusterId, owner: null);
+        return RelatedTo(clusterId, given).Except(own).Any(IsSuperseded)
+            ? (own.Count > 0 ? own[^1] : Restorable[^1]).Record!.Owner
+            : given;
+    }
+
+    /// <summary>The IDs that a cluster had before its restores, by the parents of its newest timeline. If it has no
+    /// timeline yet, its owner tells which one it is going to continue.</summary>
+    public IReadOnlyList<string> EarlierIdsOf(string clusterId, string? owner)
+    {
+        TimelineRecord[] records = [.. All.Select(each => each.Record).OfType<TimelineRecord>()];
+        TimelineRecord? at = records.Where(each => each.ClusterId == clusterId).MaxBy(each => each.Number);
+        if (at is null && RelatedTo(clusterId, OwnerOf(clusterId, owner)) is [.., var parent])
+            at = parent.Record;
+        HashSet<string> ids = [];
+        while (at is { } child)
+        {
+            ids.Add(child.ClusterId);
+            at = Array.Find(records, each => each.Number == child.Parent && each.Number < child.Number);
+        }
+
+        return [.. ids.Except([clusterId])];
+    }
+
     private static bool HasRecord(List<StoredObject> files) =>
         files.Exists(file => file.Key.EndsWith(ArchiveFolder.RecordEnding, StringComparison.Ordinal));
 
@@ -97,6 +138,8 @@ public sealed partial class ArchiveContents
                 Add(found, match);
             else if (!Harmless().IsMatch(found.Key))
                 Stray ??= found.Key;
+            else if (found.Key.StartsWith(_folder.ReplacedKey(""), StringComparison.Ordinal))
+                AddMark(found.Key);
             if (_recordCount > 4 * RecordsMax || _segmentCount > SegmentsMax)
                 throw new CommandFailedException($"{_folder.Url} holds too many files for one archive");
         }
@@ -124,6 +167,12 @@ public sealed partial class ArchiveContents
         timeline.AddSegment(long.Parse(match.Groups["sequence"].ValueSpan, CultureInfo.InvariantCulture));
         NextNumber = Math.Max(NextNumber, timeline.Number + 1);
         _segmentCount++;
+    }
+
+    private void AddMark(string key)
+    {
+        if (key[_folder.ReplacedKey("").Length..].All(char.IsAsciiHexDigitLower) && _markKeys.Add(key))
+            _recordCount++;
     }
 
     private Timeline Get(string id) => _timelines.GetValueOrDefault(id) ?? (_timelines[id] = new Timeline(id));

@@ -11,7 +11,9 @@ namespace Kv.Backup;
 ///           NAME.json                  a BaseRecord, with a copy of the timeline's; written once the snapshot is known
 ///                                      to belong to the timeline
 ///     log/0000000000000001.log         a SegmentHeader and entries; the numbers have no holes
-/// replaced/CLUSTER-ID                  a standby has taken over from that cluster; the content means nothing
+/// replaced/CLUSTER-ID                  a ReplacementMark: a standby has taken over from that cluster
+///          replaced/CLUSTER-ID         a mark that stops the cluster, if one that only warns has taken the first name
+///          NAME.access-check           left by a test of the right to mark
 /// </code>
 /// Records and segments have the form of a <see cref="SealedFile"/>. Two archivers compete for the next name, and the
 /// loser continues after the winner's file.</summary>
@@ -37,6 +39,12 @@ public sealed class ArchiveFolder(IObjectStore store, string prefix)
         string.Create(CultureInfo.InvariantCulture, $"{prefix}{timeline}/log/{sequence:d16}{SegmentEnding}");
 
     public string ReplacedKey(string clusterId) => $"{prefix}replaced/{clusterId}";
+
+    /// <summary>The names of a cluster's marks. The second counts only if the first exists. 10.4.0 ignores it only in
+    /// this form, and would report any other as a foreign file.</summary>
+    public string[] MarkKeys(string clusterId) => [ReplacedKey(clusterId), ReplacedKey($"replaced/{clusterId}")];
+
+    public string ProbeKey(string name) => ReplacedKey($"{name}.access-check");
 
     public ArchiveDamagedException Damage(string key, string finding) => new(store.UrlOf(key), finding);
 

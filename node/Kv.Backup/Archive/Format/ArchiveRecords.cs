@@ -202,4 +202,5 @@ internal sealed record AnyRecord(int Version);
 [JsonSerializable(typeof(TimelineRecord))]
 [JsonSerializable(typeof(BaseRecord))]
 [JsonSerializable(typeof(SegmentHeader))]
+[JsonSerializable(typeof(ReplacementMark))]
 internal sealed partial class ArchiveJson : JsonSerializerContext;

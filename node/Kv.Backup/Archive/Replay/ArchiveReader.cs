@@ -170,6 +170,8 @@ public sealed class ArchiveReader
         ];
         if (choices.Length == 0)
             throw NotFound(target);
+        if (choices.Where(each => !Contents.IsSuperseded(each.Timeline)).ToArray() is [_, ..] current)
+            choices = current;
         TimelineWindow[] line = [.. choices.Intersect(RelatedTo(choices[^1]))];
         bool isAmbiguous = target.IsFixed
             ? choices.Skip(1).Any(each => target.Time is null || !each.Follows(choices[0]))

@@ -23,7 +23,11 @@ public enum KeyOperation
 /// <param name="Time">The change had been applied by then, in Unix milliseconds.</param>
 /// <param name="User">Empty if authentication was off, or a lease expired.</param>
 public sealed record KeyChange(
-    int Timeline, long Revision, long Time, string User, KeyOperation Operation, ByteString Key, int ValueBytes);
+    int Timeline, long Revision, long Time, string User, KeyOperation Operation, ByteString Key, int ValueBytes)
+{
+    /// <summary>Null for a deletion, and without <see cref="KeyHistory.KeepsValues"/>.</summary>
+    public KeyValue? Stored { get; init; }
+}
 
 /// <summary>Finds the changes to a key or a prefix by replaying the archive. Only a replay shows which entries took
 /// effect, and which keys a transaction, a range or a lease deleted.</summary>
@@ -38,7 +42,13 @@ public sealed class KeyHistory(ReadOnlyMemory<byte> wanted, bool isPrefix, int c
     private (int Timeline, MvccStore? Store) _replayed;
     private long _since;
 
-    /// <summary>Oldest first. Very long keys are cut.</summary>
+    /// <summary>Changes up to this revision are ignored.</summary>
+    public long AfterRevision { get; init; }
+
+    /// <summary>Whether the changes have their values and their whole keys. Otherwise very long keys are cut.</summary>
+    public bool KeepsValues { get; init; }
+
+    /// <summary>Oldest first.</summary>
     public IReadOnlyCollection<KeyChange> Changes => _changes;
 
     /// <summary>The number of older changes that were not kept.</summary>
@@ -60,7 +70,9 @@ public sealed class KeyHistory(ReadOnlyMemory<byte> wanted, bool isPrefix, int c
         IReadOnlyList<BaseRecord> bases = window.Timeline.Bases;
         List<string> skipped = [];
         (_since, replay.Applying, MissingKey) = (since, NoteEntry, null);
-        for (BaseRecord? start = bases.LastOrDefault(each => each.Mark.Time < since) ?? bases[0]; start is not null;)
+        BaseRecord? start =
+            bases.LastOrDefault(each => each.Mark.Time < since || each.Revision <= AfterRevision) ?? bases[0];
+        while (start is not null)
         {
             (ulong index, long revision) = (start.Index, start.Revision);
             try
@@ -110,15 +122,19 @@ public sealed class KeyHistory(ReadOnlyMemory<byte> wanted, bool isPrefix, int c
 
     public bool TryAdd(in Change change)
     {
+        if (change.Revision.Main <= AfterRevision)
+            return true;
+        int keyBytes = KeepsValues ? change.Key.Length : Math.Min(change.Key.Length, KeyBytesMax);
         KeyValue? put = change.IsDelete ? null : KeyValue.Parser.ParseFrom(change.KeyValue.Span);
-        _changes.Enqueue(new KeyChange(
+        var found = new KeyChange(
             _replayed.Timeline,
             change.Revision.Main,
             _entry.Time,
             _entry.User,
             put is null ? _entry.Deletion : put.Version == 1 ? KeyOperation.Create : KeyOperation.Update,
-            ByteString.CopyFrom(change.Key.Span[..Math.Min(change.Key.Length, KeyBytesMax)]),
-            put?.Value.Length ?? 0));
+            ByteString.CopyFrom(change.Key.Span[..keyBytes]),
+            put?.Value.Length ?? 0);
+        _changes.Enqueue(KeepsValues ? found with { Stored = put } : found);
         Omitted += _changes.Count > changesMax && _changes.TryDequeue(out _) ? 1 : 0;
         return true;
     }

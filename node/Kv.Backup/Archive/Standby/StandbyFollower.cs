@@ -1,3 +1,4 @@
+using Authpb;
 using Kv.Files;
 using Kv.Primitives;
 using Kv.Store;
@@ -11,8 +12,6 @@ public sealed class StandbyFollower(
     ArchiveFolder folder, SnapshotDecoding decoding, IDisk disk, StandbyDirectory directory, TimeProvider clock)
     : IDisposable
 {
-    private const string KvUserRole = "kvuser:";
-
     /// <summary>After this many segments without a pause, the standby is behind, and merges compactions. Otherwise it
     /// runs each by itself, to compare its hash with the source's.</summary>
     private const int BehindSegments = 3;
@@ -30,6 +29,7 @@ public sealed class StandbyFollower(
     private long _changedAt = clock.GetTimestamp();
     private int _failures;
     private long _segmentsInARow;
+    private (string File, ulong AuthRevision, UserRights Value)? _rights;
 
     /// <summary>The timeline to begin with. If the standby has an earlier one, it starts over.</summary>
     public int? Timeline { get; init; }
@@ -153,7 +153,12 @@ public sealed class StandbyFollower(
                 [.. timeline.Bases.Where(each => each.Segment > after).OrderBy(each => each.IsUnconfirmed ? 0 : 1)];
             BaseRecord start = await replay.BeginAsync(timeline, bases, _ => { }, cancellationToken);
             disk.SyncDirectory(directory.Root);
-            var status = new StandbyStatus { Timeline = timeline.Number, ClusterId = timeline.Record!.ClusterId };
+            var status = new StandbyStatus
+            {
+                Timeline = timeline.Number,
+                ClusterId = timeline.Record!.ClusterId,
+                IsEncrypted = start.Recipients is { } recipients ? recipients is not "" : null,
+            };
             Save(Describe(new(SealedFile.Version, timeline.Record, file, start.Segment - 1, "", status), replay.Store));
             return true;
         }
@@ -170,6 +175,8 @@ public sealed class StandbyFollower(
         try
         {
             Replay replay = _replay ??= Open(held);
+            if (held.Status.Rights is null) // 10.4.0 has saved the position.
+                Save(held = held with { Status = held.Status with { Rights = RightsOf(held, replay.Store) } });
             if (await folder.TryReadSegmentAsync(held.Timeline.Id, held.Segment + 1, token) is not { } next)
             {
                 CleanUp(held, replay.Store);
@@ -180,6 +187,8 @@ public sealed class StandbyFollower(
             if (header.First > replay.Store.Index + 1 || (held.Sha256 != "" && header.Previous != held.Sha256))
                 throw new ArchiveDamagedException(next.Url, "does not continue the log that the standby has replayed");
             RequireKnown(header.Source?.Release);
+            bool? isEncrypted = IsEncrypted(next) ?? held.Status.IsEncrypted;
+            held = held with { Status = held.Status with { IsEncrypted = isEncrypted } };
             Apply(held, await new SegmentChain(folder, decoding).DecodeAsync(next, replay.Store.Index, token));
             return (true, null);
         }
@@ -188,6 +197,15 @@ public sealed class StandbyFollower(
             return (false, damage);
         }
     }
+
+    // A segment without entries is never encoded, and names its recipients only since 10.4.0.
+    private static bool? IsEncrypted(SealedFile<SegmentHeader> segment) => segment.Header switch
+    {
+        { Recipients: not null } => true,
+        { IsEncoded: true } => SnapshotDecoding.IsEncrypted(segment.Payload),
+        { Bytes: 0, Source: null } => null,
+        _ => false,
+    };
 
     // A later release may log requests that this one would ignore.
     private static void RequireKnown(string? release)
@@ -308,9 +326,26 @@ public sealed class StandbyFollower(
             DbSize = store.Parts.Backend.FileBytes,
             LacksRoom = FreeBytesAt(directory.Root) < MemberStage.LogBytes,
             IsAuthEnabled = store.Parts.Auth.IsEnabled,
-            KvUsers = store.Parts.Auth.RoleNames.Count(each => each.StartsWith(KvUserRole, StringComparison.Ordinal)),
+            KvUsers = store.Parts.Auth.RoleNames.Count(IsOfKvUser),
+            Rights = RightsOf(held, store),
         },
     };
+
+    private UserRights RightsOf(StandbyRecord held, ReplayStore store)
+    {
+        AuthStore auth = store.Parts.Auth;
+        if (_rights is { } known && (known.File, known.AuthRevision) == (held.File, auth.Revision))
+            return known.Value;
+        var rights = UserRights.Of(auth.RoleNames.Where(IsOfKvUser)
+            .Select(role => KeyValuePair.Create(role[UserRights.RolePrefix.Length..], PermissionsOf(role))));
+        _rights = (held.File, auth.Revision, rights);
+        return rights;
+
+        IEnumerable<Permission> PermissionsOf(string name) =>
+            auth.TryGetRole(name, out Role? role) ? role.KeyPermission : [];
+    }
+
+    private static bool IsOfKvUser(string role) => role.StartsWith(UserRights.RolePrefix, StringComparison.Ordinal);
 
     private void Save(StandbyRecord record)
     {

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Kv.Files;
 using Kv.Primitives;
 
@@ -10,9 +11,29 @@ namespace Kv.Backup;
 public sealed class StandbyPromotion(IDisk disk, StandbyDirectory standby, Func<string, long> freeBytesAt)
 {
     private const int OtherFileSystem = 18; // EXDEV
+    private const int AuthoritiesLengthMax = 1024;
+
+    /// <summary>Returns what the promotion of a data directory has reported; null if its standby is gone.</summary>
+    public static string? FindResult(IDisk disk, string dataDirectory)
+    {
+        try
+        {
+            using var standby = new StandbyDirectory(disk, dataDirectory);
+            if (standby.Read() is not { IsPromoted: true } record)
+                return null;
+
+            // 10.4.0 did not record its result.
+            return RestoreOrigin.FindResult(disk, dataDirectory) ?? ResultOf(record).ToJsonString();
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        {
+            return null; // A member's start must not depend on the standby's files.
+        }
+    }
 
     /// <param name="seal">The seal that the standby must match; null for a forced promotion.</param>
-    public StandbyStatus Run(RestoreOptions options, string? seal)
+    /// <returns>The standby's last status and the facts of the new cluster, as a line of JSON.</returns>
+    public string Run(RestoreOptions options, string? seal)
     {
         StandbyRecord record = standby.RequireRecord();
         if (seal is not null && record.Status.Seal != seal)
@@ -42,11 +63,26 @@ public sealed class StandbyPromotion(IDisk disk, StandbyDirectory standby, Func<
         standby.Save(record with { IsPromoted = true });
         if (!TryMove(database, stage.PageFile))
             SnapshotCopy.Extract(disk, database, stage.PageFile, skipsHashCheck: true);
-        new MemberWriter(disk, options, stage, TextWriter.Null)
-            .Write(new ReplayedFile(SkippedRevisions: 0, record.Source?.Size ?? default));
-        stage.Commit(new RestoreOrigin($"the standby of the cluster {record.Timeline.ClusterId}"));
-        return record.Status with { State = StandbyState.Promoted };
+        var writer = new MemberWriter(disk, options, stage, TextWriter.Null);
+        writer.Write(new ReplayedFile(SkippedRevisions: 0, record.Source?.Size ?? default));
+
+        JsonNode facts = ResultOf(record);
+        facts["newClusterId"] = $"{writer.ClusterId:x}";
+        if (options.StartsSealed)
+            facts["newSeal"] = Seals.OfPromotion(writer.ClusterId);
+        facts["leaseWaitSeconds"] = options.LeaseWaitSeconds;
+        string result = facts.ToJsonString();
+        stage.Commit(new RestoreOrigin($"the standby of the cluster {record.Timeline.ClusterId}", Result: result));
+        return result;
     }
+
+    // The result must fit in a container's termination message, which has 4 KiB.
+    private static JsonNode ResultOf(StandbyRecord record) => JsonNode.Parse(SnapshotJson.Of(record.Status with
+    {
+        State = StandbyState.Promoted,
+        Rights = null,
+        Authorities = record.Status.Authorities is { Length: <= AuthoritiesLengthMax } few ? few : null,
+    }))!;
 
     // The stage of an interrupted attempt is about to be deleted, and may hold the only database.
     private void TakeBack(StandbyRecord record, string database)

@@ -25,7 +25,9 @@ internal sealed class StandbySurvey(ArchiveFolder folder, ArchiveContents conten
         List<Timeline> ends = [];
         foreach (Timeline end in contents.Restorable.Where(each => LineOf(each.Record!)[^1] == each))
         {
-            if (await folder.Store.FindAsync(folder.ReplacedKey(end.Record!.ClusterId), cancellationToken) is null)
+            StoredObject? mark =
+                await folder.Store.FindAsync(folder.ReplacedKey(end.Record!.ClusterId), cancellationToken);
+            if (mark is null && !contents.IsSuperseded(end))
                 ends.Add(end);
         }
 

@@ -27,7 +27,7 @@ internal sealed class ArchiveRetention(ArchiveFolder folder, ArchiverOptions opt
         TimelineRecord current = progress.Timeline;
         Timeline[] line =
         [
-            .. contents.RelatedTo(current.ClusterId, options.Owner)
+            .. contents.RelatedTo(current.ClusterId, contents.OwnerOf(current.ClusterId, options.Owner))
                 .Where(each => each.Record!.Origin == current.Origin && each.Number <= current.Number),
         ];
         _damaged.IntersectWith(line.SelectMany(each => each.Bases).Select(each => each.Name));

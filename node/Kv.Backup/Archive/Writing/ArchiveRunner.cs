@@ -3,7 +3,7 @@ using Kv.Primitives;
 namespace Kv.Backup;
 
 /// <summary>Runs an archiver's jobs side by side, and repeats what fails: storing the log, renewing the holds,
-/// the upkeep, listing the timelines, and logging delays.</summary>
+/// the upkeep, looking for a mark, listing the timelines, and logging delays.</summary>
 public sealed class ArchiveRunner : IAsyncDisposable
 {
     /// <summary>How long a stop waits for entries to be stored. The process has 15 seconds in all.</summary>
@@ -17,17 +17,20 @@ public sealed class ArchiveRunner : IAsyncDisposable
     private readonly string _url;
     private readonly ArchiverOptions _options;
     private readonly LogArchiver _archiver;
+    private readonly MarkWatcher _marks;
     private readonly ArchiveUpkeep _upkeep;
     private readonly TimelineList _timelines;
     private volatile string? _problem;
     private volatile string? _upkeepProblem;
+    private volatile string? _markProblem;
 
     public ArchiveRunner(ArchiveFolder folder, IArchiveSource source, ArchiverOptions options)
     {
         _url = folder.Url;
         _options = options;
         _archiver = new LogArchiver(folder, source, options);
-        _upkeep = new ArchiveUpkeep(_archiver, folder, source, options);
+        _marks = new MarkWatcher(folder, options);
+        _upkeep = new ArchiveUpkeep(_archiver, _marks, folder, source, options);
         _timelines = new TimelineList(folder);
     }
 
@@ -45,10 +48,11 @@ public sealed class ArchiveRunner : IAsyncDisposable
             return stored with
             {
                 Problem = _problem ?? _archiver.Delay,
-                UpkeepProblem = _upkeepProblem ?? stored.UpkeepProblem ?? _upkeep.RetentionProblem,
+                UpkeepProblem = _upkeepProblem ?? stored.UpkeepProblem ?? _markProblem ?? _upkeep.RetentionProblem,
                 ClockProblem = _archiver.ClockProblem,
                 HasWritten = progress is null ? null : _archiver.HasWritten,
-                Replaced = _upkeep.IsReplaced,
+                Replaced = _marks.IsReplaced,
+                ReplacedBy = _marks.ReplacedBy,
                 Timelines = _timelines.With(progress),
                 Keys = _timelines.KeysWith(progress),
             };
@@ -63,8 +67,8 @@ public sealed class ArchiveRunner : IAsyncDisposable
         Task archiving = ArchiveAsync(stop.Token);
         Task[] jobs =
         [
-            archiving, HoldAsync(stop.Token), KeepUpAsync(stop.Token), ListAsync(stop.Token),
-            WatchAsync(stop.Token), .. beside is null ? [] : new[] { beside(stop.Token) },
+            archiving, HoldAsync(stop.Token), KeepUpAsync(stop.Token), LookForMarkAsync(stop.Token),
+            ListAsync(stop.Token), WatchAsync(stop.Token), .. beside is null ? [] : new[] { beside(stop.Token) },
         ];
         Task first = await Task.WhenAny(jobs);
         await stop.CancelAsync();
@@ -175,6 +179,20 @@ public sealed class ArchiveRunner : IAsyncDisposable
             // Back off after a failure, because each attempt may make a member send its whole database.
             pause = _upkeepProblem is null ? _options.Interval : new[] { pause * 2, TimeSpan.FromMinutes(30) }.Min();
         }
+    }
+
+    // This is a separate job, because taking a base can hold up the upkeep for minutes.
+    private async Task LookForMarkAsync(CancellationToken cancellationToken)
+    {
+        using var timer = new PeriodicTimer(_marks.Pause, _options.Clock);
+        do
+        {
+            string? problem = await TryAsync(token => _marks.StepAsync(_archiver.Progress, token), cancellationToken);
+            if (problem is not null && problem != _markProblem)
+                _options.Log($"cannot tell whether a standby has replaced this cluster: {problem}");
+            _markProblem = problem;
+        }
+        while (await timer.WaitForNextTickAsync(cancellationToken));
     }
 
     private async Task ListAsync(CancellationToken cancellationToken)

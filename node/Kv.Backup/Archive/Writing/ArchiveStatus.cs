@@ -3,7 +3,7 @@ using static Kv.Backup.StatusPort;
 namespace Kv.Backup;
 
 /// <summary>What an archiver reports at /status. The operator parses it. Until a member has answered, only
-/// <see cref="Problem"/>, <see cref="Timelines"/> and <see cref="Keys"/> can be set.</summary>
+/// the problems, the findings about a mark, <see cref="Timelines"/> and <see cref="Keys"/> can be set.</summary>
 public sealed record ArchiveStatus
 {
     public int? Timeline { get; init; }
@@ -29,7 +29,7 @@ public sealed record ArchiveStatus
     /// <summary>Why entries do not reach the destination.</summary>
     public string? Problem { get; init; }
 
-    /// <summary>Why a base cannot be taken, or retention fails.</summary>
+    /// <summary>Why a base cannot be taken, retention fails, or the mark cannot be looked up.</summary>
     public string? UpkeepProblem { get; init; }
 
     /// <summary>Which clocks differ from the leader's.</summary>
@@ -37,6 +37,10 @@ public sealed record ArchiveStatus
 
     /// <summary>Whether a standby has taken over from the cluster; null until the archiver has looked.</summary>
     public bool? Replaced { get; init; }
+
+    /// <summary>The ID of the cluster that has taken over. It is set only for a <see cref="ReplacementMark"/> that
+    /// stops this cluster.</summary>
+    public string? ReplacedBy { get; init; }
 
     /// <summary>The newest timelines that can be restored, oldest first. Null until the archive has been listed.
     /// </summary>

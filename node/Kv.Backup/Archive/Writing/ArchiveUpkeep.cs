@@ -3,7 +3,7 @@ namespace Kv.Backup;
 /// <summary>Looks for lost files, applies retention and takes new bases. It runs beside the <see cref="LogArchiver"/>,
 /// because all that can take much longer than an interval.</summary>
 public sealed class ArchiveUpkeep(
-    LogArchiver archiver, ArchiveFolder folder, IArchiveSource source, ArchiverOptions options)
+    LogArchiver archiver, MarkWatcher marks, ArchiveFolder folder, IArchiveSource source, ArchiverOptions options)
 {
     private readonly BaseTaker _bases = new(folder, source, options);
     private readonly ArchiveRetention _retention = new(folder, options);
@@ -12,12 +12,6 @@ public sealed class ArchiveUpkeep(
     private long? _trimmedAt;
     private long _steps;
     private int _trimCount;
-    private long _looks;
-    private volatile bool _isReplaced;
-    private string? _markedId;
-
-    /// <summary>Whether a standby has taken over from the cluster; null until that is known. Thread-safe.</summary>
-    public bool? IsReplaced => Volatile.Read(ref _looks) > 0 ? _isReplaced : null;
 
     /// <summary>The number of finished retention passes, including failed ones. Thread-safe.</summary>
     public int TrimCount => Volatile.Read(ref _trimCount);
@@ -55,12 +49,8 @@ public sealed class ArchiveUpkeep(
             await RecordAsync(_taken, progress, cancellationToken);
         try
         {
-            // A replaced cluster is still archived, because it may have writes that the standby lacks. But it deletes
-            // nothing: the moments before the promotion are only here.
-            if (_looks % ArchiverOptions.IdleIntervals == 0)
-                await LookForMarkAsync(_markedId ?? progress.Timeline.ClusterId, cancellationToken);
-            _looks++;
-            if (_isReplaced)
+            // A replaced cluster deletes nothing: the moments before the promotion are only here.
+            if (!marks.IsUnmarked(progress.Timeline.ClusterId))
                 return;
 
             // Run retention before taking a base: it frees space in a full store, and finds other archivers' bases.
@@ -76,14 +66,6 @@ public sealed class ArchiveUpkeep(
             if (_taken is null && archiver.Progress is { } now && now.Timeline == progress.Timeline && NeedsBase(now))
                 await TakeAsync(now.Timeline, now.Bases.Count > 0 ? before : now.End, cancellationToken);
         }
-    }
-
-    private async Task LookForMarkAsync(string clusterId, CancellationToken token)
-    {
-        bool isMarked = await folder.Store.FindAsync(folder.ReplacedKey(clusterId), token) is not null;
-        if (isMarked && !_isReplaced)
-            options.Log("a standby has replaced this cluster; keep clients away from it");
-        (_isReplaced, _markedId) = (isMarked, isMarked ? clusterId : null);
     }
 
     // Checks now and then that the newest base still exists. If the folder was emptied or unmounted, writing segments
@@ -108,19 +90,12 @@ public sealed class ArchiveUpkeep(
         {
             TimelineRecord timeline = progress.Timeline;
             ArchiveContents contents = await ArchiveContents.ReadAsync(folder, cancellationToken);
-            IReadOnlyList<Timeline> line = contents.RelatedTo(timeline.ClusterId, options.Owner);
+            string? owner = contents.OwnerOf(timeline.ClusterId, options.Owner);
+            IReadOnlyList<Timeline> line = contents.RelatedTo(timeline.ClusterId, owner);
             if (line is [.., var last] && last.Number > timeline.Number)
             {
                 archiver.Reopen(); // Another archiver has begun it.
                 return;
-            }
-
-            // A restore has given the cluster another ID than the one that a standby may have marked.
-            foreach (string earlier in line.Select(each => each.Record!.ClusterId).Except([timeline.ClusterId]))
-            {
-                await LookForMarkAsync(earlier, cancellationToken);
-                if (_isReplaced)
-                    return;
             }
 
             await _retention.RunAsync(

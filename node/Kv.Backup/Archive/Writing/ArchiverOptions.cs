@@ -18,6 +18,12 @@ public sealed record ArchiverOptions
     /// <summary>See <see cref="TimelineRecord.Owner"/>.</summary>
     public string? Owner { get; init; }
 
+    /// <summary>The cluster's ID in hexadecimal, if it is known without a member.</summary>
+    public string? ClusterId { get; init; }
+
+    /// <summary>Verifies the signatures of a <see cref="ReplacementMark"/>.</summary>
+    public IBackupFormats? Formats { get; init; }
+
     /// <summary>From <see cref="IBackupFormats.CreateEncoder"/>; null for plain segments.</summary>
     public Func<Stream, Stream>? Encoder { get; init; }
 

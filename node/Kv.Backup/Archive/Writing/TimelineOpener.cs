@@ -27,7 +27,8 @@ internal sealed class TimelineOpener(
         string clusterId = $"{(await hold(cancellationToken)).ClusterId:x}";
         doing($"reading {folder.Url}");
         ArchiveContents contents = await ArchiveContents.ReadAsync(folder, cancellationToken);
-        IReadOnlyList<Timeline> related = contents.RelatedTo(clusterId, options.Owner);
+        string? owner = contents.OwnerOf(clusterId, options.Owner);
+        IReadOnlyList<Timeline> related = contents.RelatedTo(clusterId, owner);
         TimelineWindow? last = related.LastOrDefault(each => each.Bases.Count > 0) is { } usable
             ? await TimelineWindow.ReadAsync(folder, usable, cancellationToken)
             : null;
@@ -55,7 +56,7 @@ internal sealed class TimelineOpener(
             contents.NextNumber,
             string.Create(CultureInfo.InvariantCulture, $"{contents.NextNumber:d8}-{BaseTaker.RandomId()}"),
             clusterId,
-            options.Owner,
+            owner,
             parent?.Number,
             dead?.Cause ?? TimelineCause.NewCluster,
             Began: default)

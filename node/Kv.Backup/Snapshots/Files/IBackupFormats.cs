@@ -17,4 +17,11 @@ public interface IBackupFormats
 
     /// <param name="start">The first bytes of the content, which tell its format.</param>
     Stream Decompress(Stream content, string name, byte[] start);
+
+    /// <summary>Signs a message with each key of an identity file.</summary>
+    /// <returns>The signatures by recipient, which is in lower case.</returns>
+    IReadOnlyDictionary<string, string> Sign(byte[] message, string? identities);
+
+    /// <summary>Whether the private key of <paramref name="recipient"/> has made the signature.</summary>
+    bool Verify(byte[] message, string recipient, string signature);
 }

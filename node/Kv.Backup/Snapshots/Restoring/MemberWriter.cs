@@ -22,6 +22,8 @@ internal sealed class MemberWriter(IDisk disk, RestoreOptions options, MemberSta
 
     private readonly ClusterMember[] _members = MemberIdentity.ToMembers(options.Members, options.Token);
 
+    public ulong ClusterId => MemberIds.OfCluster(_members.Select(member => member.Id));
+
     public void Write(ReplayedFile replayed)
     {
         RewritePages(replayed);
@@ -30,8 +32,6 @@ internal sealed class MemberWriter(IDisk disk, RestoreOptions options, MemberSta
     }
 
     private ulong LastIndex => (ulong)_members.Length;
-
-    private ulong ClusterId => MemberIds.OfCluster(_members.Select(member => member.Id));
 
     private ConfState Conf => ConfState.Empty with { Voters = [.. _members.Select(member => new NodeId(member.Id))] };
 
@@ -46,6 +46,10 @@ internal sealed class MemberWriter(IDisk disk, RestoreOptions options, MemberSta
         var members = Empty(pages, write, "members"u8);
         Empty(pages, write, "members_removed"u8);
         DropSeal(pages, write);
+        if (options.StartsSealed)
+            AddSeal(write);
+        if (options.LeaseWaitSeconds > 0)
+            LeaseWait.Write(pages, write, options.LeaseWaitSeconds);
         foreach (var member in _members)
             members.Put(KeyOf(member), MemberJson.Encode(member));
 
@@ -137,6 +141,15 @@ internal sealed class MemberWriter(IDisk disk, RestoreOptions options, MemberSta
 
         foreach (AlarmMember alarm in raised.Where(each => Seals.IsPart(each, raised)))
             write.CreateBucketIfMissing("alarm"u8).Delete(alarm.ToByteArray());
+    }
+
+    private void AddSeal(WriteTransaction write)
+    {
+        const ulong Guard = 0;
+        ulong seal = Seals.Request(Seals.OfPromotion(ClusterId), isSealed: true).MemberID;
+        WriteBucket alarms = write.CreateBucketIfMissing("alarm"u8);
+        foreach (ulong member in new[] { seal, Guard })
+            alarms.Put(new AlarmMember { MemberID = member, Alarm = AlarmType.Corrupt }.ToByteArray(), []);
     }
 
     private static void PutNumber(WriteBucket bucket, ReadOnlySpan<byte> key, ulong number)

@@ -28,6 +28,12 @@ public sealed record RestoreOptions
 
     public RootLogin? Root { get; init; }
 
+    /// <summary>Whether the new cluster starts under the seal <see cref="Seals.OfPromotion"/>.</summary>
+    public bool StartsSealed { get; init; }
+
+    /// <summary>Every lease gets at least this long once the new cluster takes writes; 0 changes no lease.</summary>
+    public long LeaseWaitSeconds { get; init; }
+
     /// <summary>Tests use smaller files.</summary>
     internal LogOptions Log { get; init; } = new();
 

@@ -15,6 +15,9 @@ public sealed class SnapshotDecoding(IBackupFormats? formats, Func<string?> iden
 
     public static bool IsEncoded(ReadOnlySpan<byte> start) => IsEncrypted(start) || IsCompressed(start);
 
+    public static bool IsEncrypted(ReadOnlySpan<byte> start) =>
+        start.StartsWith("age-"u8) || start.StartsWith("----"u8);
+
     /// <summary>Returns the decoded stream. It reads <paramref name="content"/> to the end, and does not dispose
     /// it.</summary>
     public async Task<Stream> OpenAsync(Stream content, string name, CancellationToken cancellationToken)
@@ -34,9 +37,6 @@ public sealed class SnapshotDecoding(IBackupFormats? formats, Func<string?> iden
             throw new IOException($"{name} is compressed with xz or bzip2; decompress it first");
         return IsCompressed(start) ? formats.Decompress(content, name, start) : content;
     }
-
-    private static bool IsEncrypted(ReadOnlySpan<byte> start) =>
-        start.StartsWith("age-"u8) || start.StartsWith("----"u8);
 
     // The magic numbers of zstd, a skippable zstd frame (which pzstd writes first), gzip, xz and bzip2.
     private static bool IsCompressed(ReadOnlySpan<byte> start) =>

@@ -1,0 +1,107 @@
+using System.CommandLine;
+using Kv.Backup;
+using Kv.Files;
+using Kv.Primitives;
+using Kv.Store.Leases;
+using Kv.Tools.DataFiles;
+
+namespace Kv.Tools.Commands;
+
+/// <summary>The <c>archive promote</c> command. The operator sets variables instead of flags, because its image may be
+/// of an earlier release, which rejects unknown flags. A forced promotion ignores those variables.</summary>
+internal sealed class PromoteCommand(JobCommand job, IDisk disk)
+{
+    private const string SealedVariable = "KV_PROMOTE_SEALED";
+    private const string WaitVariable = "KV_PROMOTE_LEASE_WAIT";
+    private const string DefaultWait = "5m";
+
+    private readonly MemberOptions _member = new(Environment.GetEnvironmentVariable);
+
+    private readonly Option<string?> _seal = new("--seal")
+    {
+        Description = "the ID of the source's seal, which the standby must match; the revision is kept",
+    };
+
+    private readonly Option<bool> _force = new("--force")
+    {
+        Description = "promote without a seal, and lose what was not replayed (requires --bump-revision)",
+    };
+
+    private readonly Option<bool> _sealed = new("--sealed")
+    {
+        Description = "with --seal: start under a new seal, to lift once more members vote "
+            + $"(default: ${SealedVariable})",
+    };
+
+    private readonly Option<string?> _wait = new("--lease-wait")
+    {
+        Description = "with --seal: the least time that a lease waits for its first renewal; 0 for none "
+            + $"(default: ${WaitVariable}, or {DefaultWait})",
+    };
+
+    public Command Build()
+    {
+        var command = new Command("promote", "Turns a stopped standby into a data directory")
+        {
+            _seal, _force, _sealed, _wait,
+        };
+        return job.DefineWatched(_member.AddTo(command), RunAsync);
+    }
+
+    private async Task<string> RunAsync(ParseResult parsed, CancellationToken token)
+    {
+        RestoreOptions options = ReadOptions(parsed);
+
+        // A pod runs this at every start.
+        var data = new DataDirectory(disk, options.DataDirectory);
+        if (data.HoldsMember && _member.HasMarkerFlag(parsed))
+        {
+            return StandbyPromotion.FindResult(disk, options.DataDirectory)
+                ?? $"{options.DataDirectory} holds a member: nothing to promote";
+        }
+
+        data.RequireNoMember();
+        IDisk owned = OwnerKeepingDisk.For(disk, options.DataDirectory);
+        using var directory = new StandbyDirectory(owned, options.DataDirectory);
+        directory.RequireRecord(); // before the lock creates any file
+        await directory.LockAsync(job.Error, token);
+        string result =
+            new StandbyPromotion(owned, directory, DiskSpaceCheck.FreeBytesAt).Run(options, parsed.GetValue(_seal));
+        if (!_member.HasMarkerFlag(parsed))
+            directory.Delete();
+        return result;
+    }
+
+    private RestoreOptions ReadOptions(ParseResult parsed)
+    {
+        RestoreOptions options = _member.Read(parsed);
+        bool isForced = parsed.GetValue(_force);
+        bool raises = options.BumpRevision > 0 || options.MinRevision > 0;
+        if (isForced != parsed.GetValue(_seal) is null || isForced != raises)
+            throw new CommandFailedException("pass either --seal, or --force with --bump-revision");
+        if (!isForced)
+            return options with { StartsSealed = ReadSealed(parsed), LeaseWaitSeconds = ReadWait(parsed) };
+        return parsed.GetValue(_sealed) || parsed.GetValue(_wait) is not null
+            ? throw new CommandFailedException($"{_sealed.Name} and {_wait.Name} work only with --seal")
+            : options;
+    }
+
+    private bool ReadSealed(ParseResult parsed) => parsed.GetValue(_sealed) || Variable(SealedVariable) switch
+    {
+        null or "false" => false,
+        "true" => true,
+        var text => throw new CommandFailedException($"{SealedVariable} must be true or false, not '{text}'"),
+    };
+
+    private long ReadWait(ParseResult parsed)
+    {
+        string text = parsed.GetValue(_wait) ?? Variable(WaitVariable) ?? DefaultWait;
+        return TimeText.ParseSpan(text) is { TotalSeconds: >= 0 and <= LeaseStore.TtlMax } wait
+            ? (long)Math.Ceiling(wait.TotalSeconds)
+            : throw new CommandFailedException(
+                $"{_wait.Name} or {WaitVariable} must be a duration, such as {DefaultWait}, not '{text}'");
+    }
+
+    private static string? Variable(string name) =>
+        Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
+}
