@@ -3447,7 +3447,7 @@ spec:
                 description: Label selector for the member pods. Autoscalers read it through the scale subresource.
                 type: string
               setAside:
-                description: The ID that this cluster had when it last gave up its members to become a standby.
+                description: ID of the cluster that last gave way to a standby of this name.
                 type: string
               settings:
                 description: The settings that the members fall back on. Set once the cluster has formed.

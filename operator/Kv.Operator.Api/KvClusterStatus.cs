@@ -152,7 +152,7 @@ public sealed class KvClusterStatus : ApiModel
     [Description("What the standby has replayed. It stays after a promotion, until the source is marked as replaced.")]
     public KvStandbyStatus? Standby { get; set; }
 
-    [Description("The ID that this cluster had when it last gave up its members to become a standby.")]
+    [Description("ID of the cluster that last gave way to a standby of this name.")]
     public string? SetAside { get; set; }
 
     [Description("State of the seal that stops all changes for a switchover.")]

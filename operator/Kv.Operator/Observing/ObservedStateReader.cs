@@ -79,7 +79,7 @@ public static class ObservedStateReader
                 ? number
                 : null,
             PreparedFor = claim.GetAnnotation(Names.PreparedFor),
-            IsStandby = claim.GetAnnotation(Names.Standby) is not null,
+            StandbyNote = claim.GetAnnotation(Names.Standby),
             Voters = claim.GetAnnotation(Names.Voters)?.Split(',', StringSplitOptions.RemoveEmptyEntries) ?? [],
             StorageClass = claim.Spec.StorageClassName,
             HasDefaultMemory = claim.GetAnnotation(Names.DefaultMemory) == "true",

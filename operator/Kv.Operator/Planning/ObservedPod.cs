@@ -187,7 +187,10 @@ public sealed record ObservedVolume(string Member, string Uid, string Version)
     /// <summary>The UID of the KvRestore that fills it; null once a member may have run on it.</summary>
     public string? PreparedFor { get; init; }
 
-    public bool IsStandby { get; init; }
+    /// <summary>The annotation that marks a standby's volume; null for any other volume.</summary>
+    public string? StandbyNote { get; init; }
+
+    public bool IsStandby => StandbyNote is not null;
 
     /// <summary>The voters when its cluster was deleted; empty if they were not recorded.</summary>
     public IReadOnlyList<string> Voters { get; init; } = [];

@@ -80,8 +80,10 @@ internal static class RestoreAdmission
             return "spec.paused of the cluster to be false";
         if (view.Desired.Problem is not null)
             return "the cluster's spec to be valid";
-        bool IsInTheWay(V1KvRestore other) =>
-            other.Status.Phase != RestorePhase.Switching || !RestoreChecks.IsReplaceable(view);
+
+        // A switchover that only waits for its cluster to take writes must not block that cluster's rescue.
+        bool IsInTheWay(V1KvRestore other) => other.Uid() != view.Observed.Record.LastRecovery?.RestoreUid &&
+            (other.Status.Phase != RestorePhase.Switching || !RestoreChecks.IsReplaceable(view));
         if (earlier.FirstOrDefault(IsInTheWay) is { } first)
         {
             bool isUnconfirmed = first is { Status.Plan: not null, Spec.Confirm: null };

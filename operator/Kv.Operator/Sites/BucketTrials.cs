@@ -7,12 +7,11 @@ using Kv.Operator.Snapshots;
 namespace Kv.Operator.Sites;
 
 /// <summary>Runs the Jobs that try what a promoted cluster must write: its own archive, and the mark in the source's.
-/// Each is repeated when its settings or credentials change.</summary>
+/// Each is repeated when its settings or credentials change, and for each promotion.</summary>
 internal sealed class BucketTrials(IKubernetesClient client, TimeProvider clock)
 {
     private readonly FolderJobs _jobs = new(client, clock);
 
-    /// <summary>It also runs again for each promotion.</summary>
     /// <returns>Why the archive would not work, or that the trial has not ended; null if it has passed.</returns>
     public async Task<string?> TryArchiveAsync(ClusterLayout layout, V1Pod standby, CancellationToken token)
     {
@@ -46,7 +45,13 @@ internal sealed class BucketTrials(IKubernetesClient client, TimeProvider clock)
         const string Cost = "After a forced promotion, the source would go on taking writes.";
         BackupFolder folder = SourceMark.FolderOf(layout);
         DestinationState state = await DestinationState.ReadAsync(client, folder, token);
-        string[] inputs = [state.AccessHash, StandbyPod.FromFlag(layout), standby.Pod.Uid()];
+
+        // Nobody prepares a forced promotion, and a bucket's policy can change unseen. So this one is tried daily.
+        string?[] inputs =
+        [
+            state.AccessHash, standby.Pod.Uid(), layout.Cluster.Status.Standby?.RestoreUid,
+            $"{clock.GetUtcNow().DayOfYear}",
+        ];
         var record = new TrialRecord(standby.Pod, "mark", ShortHash.Of(string.Join(' ', inputs)));
         if (record.HasPassed)
             return null;

@@ -40,7 +40,7 @@ internal sealed class SealKeeper(IKubernetesClient client, IMemberClient calls, 
     private async Task<V1KvCluster> SaveAsync(V1KvCluster cluster, KvSealStatus status, CancellationToken token)
     {
         V1KvCluster saved = await StatusWriter.SaveAsync(client, cluster, next => next.Status.Seal = status, token);
-        if ((status.Id, status.Step) != (cluster.Status.Seal?.Id, cluster.Status.Seal?.Step))
+        if (status.Id is not null && (status.Id, status.Step) != (cluster.Status.Seal?.Id, cluster.Status.Seal?.Step))
         {
             string text = $"The seal {status.Id} is in the step {status.Step}. {status.Message}".TrimEnd();
             events.Publish(saved, status.Step == SealStep.Refused, "Seal", text);

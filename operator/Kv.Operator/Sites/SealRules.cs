@@ -30,6 +30,10 @@ internal static class SealRules
         KvSealStatus seal = cluster.Status.Seal ?? new KvSealStatus();
         bool isActive = seal.Step is SealStep.Sealing or SealStep.Sealed;
 
+        // An operator of 10.4.0 records the seal of a promotion as a source's. It must not be set again.
+        if (isActive && seal.Id == Seals.OfPromotion(view.Observed.Record.ClusterId))
+            return new KvSealStatus { CalledOff = seal.CalledOff };
+
         // A key lifts only its own seal.
         string? unlocked = SealRequest.LiftedIn(cluster);
         if (unlocked is not null && !WasCalledOff(seal, unlocked) && (!isActive || unlocked == seal.Id))

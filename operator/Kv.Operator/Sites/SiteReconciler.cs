@@ -82,17 +82,16 @@ public sealed class SiteReconciler(
 
         var mover = new StandbyMover(client, events, clock);
         VolumeStep step = await mover.DecideAsync(layout, view, standby, token);
-
-        // What the status says about a volume must be gone before the next one exists.
-        KvStandbyStatus? known = volume is null || step == VolumeStep.Add ? null : layout.Cluster.Status.Standby;
-        bool mayMove = step != VolumeStep.Add || layout.Cluster.Status.Standby?.Revision is null;
-        if (mayMove && await FindRefusalAsync(mover.TakeAsync(step, layout, view, token)) is { } refusal)
+        if (await FindRefusalAsync(mover.TakeAsync(step, layout, view, token)) is { } refusal)
             kept = kept with { Problem = refusal };
 
         Verdict following =
             kept.Problem is { } problem ? Verdict.False(problem) : StandbyReport.Assess(layout, standby?.Data);
         Verdict promotable = await new PromotionNeeds(client, clock).CheckAsync(layout, view, standby, token);
-        KvStandbyStatus status = StandbyReport.Merge(known ?? new KvStandbyStatus(), standby?.Data, Now);
+        KvStandbyStatus known = (volume is null ? null : layout.Cluster.Status.Standby) ?? new KvStandbyStatus();
+        KvStandbyStatus status = step == VolumeStep.Add
+            ? new KvStandbyStatus { SourceId = known.SourceId, RestoreUid = known.RestoreUid }
+            : StandbyReport.Merge(known, standby?.Data, Now);
         V1Condition[] conditions =
         [
             ConditionOf(layout, Promotions.Following, following),
@@ -188,9 +187,9 @@ public sealed class SiteReconciler(
         if (layout.Cluster.Status.Standby is not { } status)
             return null;
 
-        bool hasBegun = StatusWriter.ConditionOf(layout.Cluster, Notified) is not null;
+        V1Condition? before = StatusWriter.ConditionOf(layout.Cluster, Notified);
         bool wasPromoted = status.RestoreUid is { } uid && uid == layout.Cluster.Status.LastRecovery?.RestoreUid;
-        if (!(hasBegun || wasPromoted) || layout.Spec.Standby is null)
+        if ((before is null && !wasPromoted) || layout.Spec.Standby is null)
         {
             await SaveAsync(layout, status: null, [], token);
             return null;
@@ -198,17 +197,11 @@ public sealed class SiteReconciler(
 
         FolderOutcome outcome = await new FolderJobs(client, clock)
             .RunAsync(SourceMark.FolderOf(layout), SourceMark.Build(layout, status), token);
-        string marked = $"The archive of {status.SourceId} says that it was replaced.";
-        Verdict verdict = outcome switch
-        {
-            { Failure: { } failure } =>
-                Verdict.False(failure.Reason, $"The source's archive cannot be marked: {failure.Message}"),
-            { Output: { } output } when SourceMark.Stops(output) => Verdict.True("Marked", marked),
-            { Output: not null } => Verdict.True("Marked", $"{marked} This mark only warns, so hibernate the source."),
-            _ => Verdict.Unknown("Marking", "A Job marks the source's archive."),
-        };
+        Verdict verdict = SourceMark.Assess(outcome, status.SourceId, before);
         await SaveAsync(layout, verdict.IsTrue ? null : status, [ConditionOf(layout, Notified, verdict)], token);
-        return outcome.Recheck;
+        if (SourceMark.IsRetryDue(outcome, before, Now) && outcome.Job is { } failed)
+            await client.DeleteAsync(failed, "Background", token);
+        return verdict.IsTrue ? null : new[] { outcome.Recheck, 5 * Soon }.Min();
     }
 
     private V1Condition ConditionOf(ClusterLayout layout, string type, Verdict verdict) =>

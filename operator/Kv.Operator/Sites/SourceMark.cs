@@ -7,10 +7,13 @@ using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Sites;
 
-/// <summary>Builds the Jobs that mark the source's archive as replaced. The mark names the successor, and is signed
-/// with the archive's private key, so that write access to the bucket is not enough to stop a cluster.</summary>
+/// <summary>Builds and judges the Jobs that mark the source's archive as replaced. The mark names the successor, and
+/// is signed with the archive's private key, so that write access to the bucket cannot stop a cluster.</summary>
 internal static class SourceMark
 {
+    private static readonly TimeSpan BetweenAttempts = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan HurryFor = TimeSpan.FromDays(3);
+
     /// <summary>A standby may have credentials that only read. Those of its own archive can write.</summary>
     public static BackupFolder FolderOf(ClusterLayout layout)
     {
@@ -33,6 +36,30 @@ internal static class SourceMark
 
     public static V1Job BuildTrial(ClusterLayout layout, string name, string? sourceId) =>
         Build(layout, name, [$"--cluster-id={sourceId}", "--dry-run"]);
+
+    /// <param name="before">The condition SourceNotified. A failure stays visible during the next attempt.</param>
+    public static Verdict Assess(FolderOutcome outcome, string? sourceId, V1Condition? before)
+    {
+        string marked = $"The archive of {sourceId} says that it was replaced.";
+        return outcome switch
+        {
+            { Failure: { } failure } =>
+                Verdict.False(failure.Reason, $"The source's archive cannot be marked: {failure.Message}"),
+            { Output: { } output } when Stops(output) => Verdict.True("Marked", marked),
+            { Output: not null } => Verdict.True("Marked", $"{marked} This mark only warns, so hibernate the source."),
+            _ when before?.Status == "False" => Verdict.False(before.Reason, before.Message),
+            _ => Verdict.Unknown("Marking", "A Job marks the source's archive."),
+        };
+    }
+
+    /// <summary>The source's bucket may return together with the source, which takes writes until it is marked. After
+    /// a few days, a failed Job is left to expire, which takes five minutes.</summary>
+    public static bool IsRetryDue(FolderOutcome outcome, V1Condition? before, DateTime now)
+    {
+        DateTime? created = outcome.Job?.CreationTimestamp();
+        return outcome.Failure is not null && now - created >= BetweenAttempts &&
+            now - before?.LastTransitionTime < HurryFor;
+    }
 
     /// <summary>Whether the Job's result says that the mark stops the source. Otherwise it only warns.</summary>
     public static bool Stops(string output) => JobResult.Parse<MarkResult>(output)?.Stops == true;

@@ -1,5 +1,6 @@
 using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Observing;
 using Kv.Operator.Planning;
@@ -30,37 +31,55 @@ internal sealed class StandbyMover(IKubernetesClient client, ISnapshotEvents eve
             following.LastTransitionTime <= limit.UtcDateTime;
         DateTimeOffset? downSince = isLongSilent ? await DownSinceAsync(layout, present, token) : null;
 
-        bool isEmpty = standby is null ? present.CapacityBytes == 0 : standby.Data.Revision is null;
-        bool mayReturn = isEmpty && earlier.Length > 0;
-        DateTimeOffset? previousDownSince = mayReturn ? await DownSinceAsync(layout, earlier[0], token) : null;
+        ObservedVolume? previous = earlier.FirstOrDefault();
+        DateTimeOffset? previousDownSince = previous is null ? null : await DownSinceAsync(layout, previous, token);
+        StandbyStatus? data = standby?.Data;
         return StandbyVolumeRules.Decide(new StandbyVolumes(earlier.Length)
         {
             IsNodeGone = downSince <= limit,
-            IsKnownEmpty = isEmpty,
-            IsFollowing = standby?.Data.IsFollowing == true,
-            IsPreviousBack = mayReturn && previousDownSince is null,
+            IsKnownEmpty = data is null ? present.CapacityBytes == 0 : data.Revision is null,
+            IsFollowing = data?.IsFollowing == true,
+            Present = StandbyPosition.Of(data?.ClusterId, data?.Timeline, data?.Revision),
+            Previous = StandbyPosition.Parse(previous?.StandbyNote),
+            IsPreviousBack = previous is not null && previousDownSince is null,
         });
     }
 
-    public async Task TakeAsync(VolumeStep step, ClusterLayout layout, PlanContext view, CancellationToken token)
+    public Task TakeAsync(VolumeStep step, ClusterLayout layout, PlanContext view, CancellationToken token)
     {
         ObservedVolume[] volumes = [.. StandbyRules.VolumesOf(view)];
-        if (step == VolumeStep.Add)
+        return step switch
         {
-            await new StandbyKeeper(client, clock).CreateVolumeAsync(layout, view, token);
-            string text = $"The node with the volume of {volumes[0].Member} is down. The standby starts over on a " +
-                "new volume, and keeps the old one until it has caught up.";
-            events.Publish(layout.Cluster, isWarning: true, EventReason, text);
-        }
-        else if (step == VolumeStep.Return)
+            VolumeStep.Add => AddAsync(layout, view, volumes[0], token),
+            VolumeStep.Return => DeleteAsync(layout, volumes[0], "The earlier one has more, and is back.", token),
+            VolumeStep.DropPrevious => DeleteAsync(layout, volumes[1], "The new one has all that it had.", token),
+            _ => Task.CompletedTask,
+        };
+    }
+
+    /// <summary>What the status says about a volume must be gone before the next one exists. So the first pass only
+    /// copies that to the claim, and its caller clears the status.</summary>
+    private async Task AddAsync(ClusterLayout layout, PlanContext view, ObservedVolume old, CancellationToken token)
+    {
+        if (layout.Cluster.Status.Standby is { Revision: not null } known)
         {
-            await DeleteAsync(layout, volumes[0], "It is empty, and the node of the earlier one is back.", token);
+            string note = StandbyPosition.Of(known.SourceId, known.Timeline, known.Revision)?.ToString() ?? "true";
+            await client.ModifyAsync<V1PersistentVolumeClaim>(
+                ClusterLayout.VolumeNameOf(old.Member),
+                layout.Namespace,
+                claim =>
+                {
+                    claim.SetAnnotation(Names.Standby, note);
+                    return claim.Uid() == old.Uid;
+                },
+                token);
+            return;
         }
-        else if (step == VolumeStep.DropEarlier)
-        {
-            foreach (ObservedVolume earlier in volumes[1..])
-                await DeleteAsync(layout, earlier, "The standby has caught up on a new one.", token);
-        }
+
+        await new StandbyKeeper(client, clock).CreateVolumeAsync(layout, view, token);
+        string text = $"The node with the volume of {old.Member} is down. The standby starts over on a new volume, " +
+            "and keeps the old one until the new one has all that it had.";
+        events.Publish(layout.Cluster, isWarning: true, EventReason, text);
     }
 
     private async Task DeleteAsync(ClusterLayout layout, ObservedVolume volume, string why, CancellationToken token)

@@ -8,11 +8,11 @@ internal enum VolumeStep
     /// <summary>Start over on a new volume, and keep the present one.</summary>
     Add,
 
-    /// <summary>Delete the present volume, which has no data, and go on with the one before it.</summary>
+    /// <summary>Delete the present volume, and go on with the one before it, which has more.</summary>
     Return,
 
-    /// <summary>Delete the earlier volumes.</summary>
-    DropEarlier,
+    /// <summary>Delete the volume before the present one, which has less.</summary>
+    DropPrevious,
 }
 
 /// <summary>What a pass knows about a standby's volumes.</summary>
@@ -26,21 +26,32 @@ internal sealed record StandbyVolumes(int Earlier)
 
     public bool IsFollowing { get; init; }
 
-    /// <summary>Whether a pod could use the volume before the present one again.</summary>
+    /// <summary>Null if it is not known.</summary>
+    public StandbyPosition? Present { get; init; }
+
+    /// <summary>What the volume before the present one had at least; null if it is not known.</summary>
+    public StandbyPosition? Previous { get; init; }
+
+    /// <summary>Whether a pod could use that volume again.</summary>
     public bool IsPreviousBack { get; init; }
 }
 
-/// <summary>Moves a standby off a node that has died. The source's bucket may be lost too, so the old volume may have
-/// the only copy. It stays until the new one has caught up, and is used again if its node returns first.</summary>
+/// <summary>Moves a standby off a node that has died. The source's archive may be lost too, or be another cluster's by
+/// now, so the old volume may have the only copy. It stays until the new one has all that it had, and is used again if
+/// its node returns first.</summary>
 internal static class StandbyVolumeRules
 {
     private const int EarlierMax = 2;
 
-    public static VolumeStep Decide(StandbyVolumes volumes) => volumes switch
+    public static VolumeStep Decide(StandbyVolumes volumes)
     {
-        { Earlier: > 0, IsFollowing: true } => VolumeStep.DropEarlier,
-        { IsPreviousBack: true, IsKnownEmpty: true } => VolumeStep.Return,
-        { IsNodeGone: true, Earlier: < EarlierMax } => VolumeStep.Add,
-        _ => VolumeStep.Keep,
-    };
+        if (volumes.IsFollowing && Covers(volumes.Present, volumes.Previous))
+            return VolumeStep.DropPrevious;
+        if (volumes.IsPreviousBack && (volumes.IsKnownEmpty || Covers(volumes.Previous, volumes.Present)))
+            return VolumeStep.Return;
+        return volumes is { IsNodeGone: true, Earlier: < EarlierMax } ? VolumeStep.Add : VolumeStep.Keep;
+    }
+
+    private static bool Covers(StandbyPosition? one, StandbyPosition? other) =>
+        other is not null && one?.Covers(other) == true;
 }

@@ -26,7 +26,8 @@ internal static class UserDifferences
         string details = theirs.ByUser is { } there && ours.ByUser is { } here
             ? Compare(there, here)
             : $" The source has {source.KvUsers}, and this site has {users.Count}.";
-        return $"The KvUsers differ from the source's.{details} Apply the same at both sites.";
+        return $"The KvUsers differ from the source's.{details} Apply the same at both sites. One that the source " +
+            "has never created, because of a fault in its status there, counts as only here.";
     }
 
     private static string Compare(

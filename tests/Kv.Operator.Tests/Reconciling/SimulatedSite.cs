@@ -95,7 +95,7 @@ internal sealed class SimulatedSite(Harness world, Harness other) : IStandbyClie
     {
         V1Container? mark = other.Archive!.Ran.Select(job => job.Spec.Template.Spec.Containers[0]).FirstOrDefault(job =>
             job.Args[1] == "mark-replaced" && !job.Args.Contains("--dry-run") &&
-            job.Args.Contains($"--cluster-id={world.Members.ClusterId:x}"));
+            job.Args.Contains($"--cluster-id={world.Members.ClusterId:x}") && !other.Archive.Jobs.DoJobsFail);
         bool stops = !HasEarlierImage && !other.Site!.HasEarlierImage;
         world.Archive!.IsReplaced = mark is not null;
         world.Archive.ReplacedBy = stops ? mark?.Env.Single(each => each.Name == "KV_REPLACED_BY").Value : null;

@@ -30,9 +30,13 @@ public sealed class SourceStopTests
         Assert.Contains(promote.Env, each => each is { Name: "KV_PROMOTE_LEASE_WAIT", Value: "90s" });
         Assert.Contains("wait 90 s", pair.Restore.Status.Plan!.Summary, Ordinal);
 
-        pair.Standby.Change(cluster => cluster.Spec.Replicas = 1);
+        // An operator of 10.4.0 has recorded the seal meanwhile.
+        var recorded = new KvSealStatus { Id = pair.Standby.Members.SealIds.Min, Step = SealStep.Sealed };
+        pair.Standby.Change(cluster => (cluster.Spec.Replicas, cluster.Status.Seal) = (1, recorded));
         await pair.UntilAsync(() => pair.Restore.Status.Phase == RestorePhase.Done);
+        await pair.StepAsync(10);
         Assert.Empty(pair.Standby.Members.SealIds);
+        Assert.Null(pair.Standby.Cluster.Status.Seal?.Step);
     }
 
     [Fact]
@@ -77,6 +81,24 @@ public sealed class SourceStopTests
     }
 
     [Fact]
+    public async Task A_source_that_returns_with_its_bucket_is_sealed_within_a_minute()
+    {
+        using SitePair pair = await SitePair.StartAsync();
+        SnapshotHarness jobs = pair.Standby.Archive!.Jobs;
+        jobs.DoJobsFail = true;
+        await pair.AskAsync(PromotionMode.Forced);
+        await pair.UntilAsync(() => SitePair.ReasonOf(pair.Standby, "SourceNotified") == "JobFailed");
+        await pair.StepAsync(20);
+        Assert.Equal("JobFailed", SitePair.ReasonOf(pair.Standby, "SourceNotified"));
+
+        jobs.DoJobsFail = false;
+        await pair.StepAsync(15); // 30 seconds
+
+        Assert.Equal("Marked", SitePair.ReasonOf(pair.Standby, "SourceNotified"));
+        Assert.True(pair.IsSealed);
+    }
+
+    [Fact]
     public async Task The_mark_of_an_earlier_release_stops_nothing()
     {
         using Harness source = await WarnedSourceAsync();
@@ -111,6 +133,8 @@ public sealed class SourceStopTests
             await pair.SwitchAsync();
             await pair.TurnAroundAsync();
             Assert.DoesNotContain(pair.Standby.Api.All<V1Pod>(), pod => pod.GetLabel(ArchiverPod.Label) is not null);
+            pair.Standby.Change(cluster => cluster.Status = new KvClusterStatus());
+            await pair.UntilReadyAsync();
         }
 
         Assert.Distinct(owners);

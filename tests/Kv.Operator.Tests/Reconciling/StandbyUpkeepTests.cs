@@ -69,6 +69,21 @@ public sealed class StandbyUpkeepTests
         Assert.Equal(["data-demo-0"], ClaimsOf(pair.Standby));
     }
 
+    [Fact]
+    public async Task Its_old_volume_stays_if_the_archive_is_another_clusters_by_then()
+    {
+        using SitePair pair = await SitePair.StartAsync();
+        await pair.AskAsync(PromotionMode.Forced, confirms: false);
+        await LoseNodeAsync(pair);
+        pair.Standby.Site!.Reports = status => status with { ClusterId = "e3b7" };
+
+        await pair.UntilAsync(() => SitePair.ReasonOf(pair.Standby, "Following") == "Replaying");
+        await pair.StepAsync(5);
+
+        Assert.Equal(["data-demo-0", "data-demo-1"], ClaimsOf(pair.Standby));
+        Assert.Equal(RestorePhase.Expired, pair.Restore.Status.Phase);
+    }
+
     private static void AddUsers(SitePair pair)
     {
         foreach (Harness world in pair.Both)

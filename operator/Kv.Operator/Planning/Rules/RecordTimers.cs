@@ -16,6 +16,7 @@ public static class RecordTimers
             QuorumLostSince = isQuorumLost ? observed.Record.QuorumLostSince ?? observed.Now : null,
             ReplacingSince = context.IsReplacing ? observed.Record.ReplacingSince ?? observed.Now : null,
             Hibernation = hibernation,
+            SetAside = StandbyRules.RecallSetAside(context),
             Tls = observed.Record.Tls ?? (context.HasFormed ? TlsRules.Recall(context) : null),
             FailedRollout = TemplateRules.FailureToKeep(context),
             Members =

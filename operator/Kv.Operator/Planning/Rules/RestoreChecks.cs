@@ -19,9 +19,8 @@ public static class RestoreChecks
         if (context.Desired.Seal is not null)
             return IsSealed;
 
-        // If the status is lost before a switchover is done, only the claim shows that it must not begin again.
-        if (recovery.Source == RecoverySource.Standby && VolumeOf(context, recovery) is { IsStandby: false })
-            return "The standby has been promoted already.";
+        if (recovery.Source == RecoverySource.Standby && WhyPromotionVoid(context, restore) is { } why)
+            return why;
 
         // An expiry far in the future means that the clock was set back.
         if (restore.ExpiresAt - context.Now is { } left && (left <= TimeSpan.Zero || left > 2 * PlanLife))
@@ -111,6 +110,18 @@ public static class RestoreChecks
     public static ObservedVolume? VolumeOf(PlanContext context, RecoveryRecord recovery) =>
         context.Observed.Volumes.FirstOrDefault(volume => volume.Member == recovery.Member &&
             volume is { IsOurs: true, IsTerminating: false, IsLost: false, Origin: VolumeOrigin.Here });
+
+    private static string? WhyPromotionVoid(PlanContext context, ObservedRestore promotion)
+    {
+        // If the status is lost before a switchover is done, only the claim shows that it must not begin again.
+        ObservedVolume? volume = VolumeOf(context, promotion.Recovery);
+        if (volume is { IsStandby: false })
+            return "The standby has been promoted already.";
+        bool isCommitted = promotion.ExpiresAt is null;
+        return !isCommitted && volume is not null && volume != StandbyRules.VolumeOf(context)
+            ? "The standby has moved to another volume in the meantime."
+            : null;
+    }
 
     /// <summary>Running members are stopped only if they could start again after a failed restore. Returns what must
     /// happen first; null if nothing.</summary>

@@ -29,6 +29,23 @@ public static class StandbyRules
         .Where(volume => volume is { IsOurs: true, IsStandby: true, IsTerminating: false })
         .OrderByDescending(volume => context.Desired.SerialOf(volume.Member));
 
+    /// <summary>A standby that has lost its status must still know that it was a source once. Otherwise its next
+    /// archive would continue the old one, whose mark would stop it.</summary>
+    internal static ulong RecallSetAside(PlanContext context)
+    {
+        if (context.Observed.Record.SetAside != 0 || context.HasFormed || !context.Desired.IsStandby)
+            return context.Observed.Record.SetAside;
+
+        // A cluster whose members have volumes is about to be recalled. It may have been promoted a moment ago.
+        ObservedVolume[] own = [.. context.Observed.Volumes.Where(volume => volume.IsOurs)];
+        ulong named = context.Desired.SetAside;
+        if (own.Any(volume => !volume.IsRetained))
+            return own.Any(volume => !volume.IsRetained && volume.MarkedFor == named) ? 0 : named;
+        ObservedVolume? newest =
+            own.Where(volume => volume is { FencedBy: > 0, MarkedFor: not 0 }).MaxBy(volume => volume.FencedBy);
+        return newest?.MarkedFor ?? named;
+    }
+
     /// <returns>Null unless the record says that its member was given up. The status is then rebuilt from it.</returns>
     private static ClusterAction.FenceVolume? SetAsideOwn(PlanContext context, ObservedVolume volume)
     {
