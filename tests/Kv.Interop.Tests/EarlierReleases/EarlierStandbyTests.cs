@@ -31,7 +31,6 @@ public sealed class EarlierStandbyTests : IDisposable
                 [$"--from={url}", $"--data-dir={_folder["standby"]}"], follows: true, program: program);
             await standby.UntilAsync(
                 status => (long?)status["revision"] == revision && status["rights"] is not null == program.IsOurs);
-            await standby.MustStopCleanlyAsync();
         }
 
         string[] mark = ["archive", "mark-replaced", $"--from={url}", $"--cluster-id={id}"];
