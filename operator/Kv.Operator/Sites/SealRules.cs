@@ -38,7 +38,7 @@ internal static class SealRules
         string? unlocked = SealRequest.LiftedIn(cluster);
         if (unlocked is not null && !WasCalledOff(seal, unlocked) && (!isActive || unlocked == seal.Id))
         {
-            // Whoever lifts the seal of a replaced source overrules the mark too.
+            // A person who lifts the seal of a replaced source overrules the mark too.
             return Lift(seal, unlocked, overruled: isActive ? OfMark(cluster) : null);
         }
 

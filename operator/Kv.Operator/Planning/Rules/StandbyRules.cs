@@ -46,7 +46,7 @@ public static class StandbyRules
         return newest?.MarkedFor ?? named;
     }
 
-    /// <returns>Null unless the record says that its member was given up. The status is then rebuilt from it.</returns>
+    /// <returns>Null unless the record has set its cluster aside. The status is then rebuilt from it.</returns>
     private static ClusterAction.FenceVolume? SetAsideOwn(PlanContext context, ObservedVolume volume)
     {
         ClusterRecord record = context.Observed.Record;
