@@ -18,6 +18,8 @@ internal sealed record ClusterChange(Kubectl Kubectl, Screen Screen, string Name
     /// <summary>Tells the cluster from one of the same name at another site.</summary>
     public string Title => Name + Kubectl.Place;
 
+    public string Entity => $"{ClusterView.Resource}/{Name}";
+
     public Task<ClusterView> ReadAsync() => ClusterView.ReadAsync(Kubectl, Name);
 
     public async Task<ClusterView> ReadUnpausedAsync() =>
@@ -27,25 +29,36 @@ internal sealed record ClusterChange(Kubectl Kubectl, Screen Screen, string Name
 
     public Task ConfirmAsync() => IsConfirmed ? Task.CompletedTask : Screen.ConfirmAsync(Name, Kubectl.Interrupted);
 
-    public Task PatchAsync(JsonObject patch) =>
-        Kubectl.RunAsync("patch", $"{ClusterView.Resource}/{Name}", "--type=merge", $"--patch={patch.ToJsonString()}");
+    public Task PatchAsync(JsonObject patch) => Kubectl.PatchAsync(Entity, patch);
 
     /// <param name="value">Null removes the annotation. A removal is sent even after Ctrl-C.</param>
     public Task AnnotateAsync(string name, string? value) =>
         (value is null ? this with { Kubectl = Kubectl with { Interrupted = default } } : this).PatchAsync(
             JsonPaths.Nest("metadata.annotations", new JsonObject { [$"kvoperator.io/{name}"] = value }));
 
-    public async Task<ClusterView> FollowAsync(Func<ClusterView, bool> isDone) => new(
-        await FollowAsync($"{ClusterView.Resource}/{Name}", json => isDone(new ClusterView(json)), "status.message"),
-        Kubectl);
+    public Task<ClusterView> FollowAsync(Func<ClusterView, bool> isDone) =>
+        FollowAsync(isDone, each => each.Status.Text("message"));
+
+    /// <param name="describe">The text to print whenever it changes.</param>
+    public async Task<ClusterView> FollowAsync(Func<ClusterView, bool> isDone, Func<ClusterView, string> describe) =>
+        new(await FollowAsync(Entity, [Entity], json => isDone(new(json)), json => describe(new(json))), Kubectl);
+
+    /// <summary>Waits for the cluster, and returns false after a limit.</summary>
+    /// <param name="describe">Null to print nothing.</param>
+    public async Task<bool> HappensWithinAsync(
+        TimeSpan limit, Func<ClusterView, bool> isDone, Func<ClusterView, string>? describe = null)
+    {
+        var clock = Stopwatch.StartNew();
+        return isDone(await FollowAsync(each => isDone(each) || clock.Elapsed > limit, describe ?? (_ => "")));
+    }
 
     /// <summary>Waits for an object, and prints the text at a path whenever it changes.</summary>
     public Task<JsonNode> FollowAsync(string entity, Func<JsonNode, bool> isDone, string path) =>
-        FollowAsync(entity, [entity], isDone, path);
+        FollowAsync(entity, [entity], isDone, json => json.Text(path));
 
     /// <param name="query">The arguments of kubectl get that show how far the entity is.</param>
     public async Task<JsonNode> FollowAsync(
-        string entity, string[] query, Func<JsonNode, bool> isDone, string path = "status.message")
+        string entity, string[] query, Func<JsonNode, bool> isDone, Func<JsonNode, string>? describe = null)
     {
         var clock = Stopwatch.StartNew();
         (TimeSpan answered, string? shown) = (TimeSpan.Zero, null);
@@ -58,7 +71,7 @@ internal sealed record ClusterChange(Kubectl Kubectl, Screen Screen, string Name
                 if (isDone(json))
                     return json;
                 bool isStale = json.Number("status.observedGeneration") < json.Number("metadata.generation");
-                if (!isStale && json.Text(path) is { Length: > 0 } text && text != shown)
+                if (!isStale && describe?.Invoke(json) is { Length: > 0 } text && text != shown)
                     Screen.Fact($"[{clock.Elapsed:hh\\:mm\\:ss}]", shown = text);
             }
 

@@ -10,6 +10,7 @@ internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
     public const string Resource = "kvclusters.kvoperator.io";
     public const string Snapshots = "kvsnapshots.kvoperator.io";
     public const string Restores = "kvrestores.kvoperator.io";
+    public const string Users = "kvusers.kvoperator.io";
 
     public JsonNode Json => json;
 
@@ -20,20 +21,36 @@ internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
     /// <summary>The flags of a suggested command. Another namespace or site may have a cluster of this name.</summary>
     public string Scope => string.Join(' ', ["-n", Namespace, .. source?.QuotedFlags ?? []]);
 
+    /// <summary>Null for the kubeconfig's current context.</summary>
+    public string? Context => source?.Context;
+
+    /// <summary>Empty until the cluster has formed, and so for a standby.</summary>
+    public string Id => Status.Text("clusterId");
+
     /// <summary>Names the cluster in a suggested command.</summary>
     public string Arguments => $"{Name} {Scope}";
 
     public string WakeCommand => $"kubectl kv wake {Arguments}";
 
-    public string HibernationNotice => $"{Name} is hibernated. To wake it, run {WakeCommand}";
+    public string EditCommand => $"kubectl edit kvcluster {Arguments} {Kubectl.ManagerFlag}";
+
+    public string HibernationNotice => IsReplaced
+        ? $"{Name} is hibernated, and a standby has replaced it. Use the other site."
+        : $"{Name} is hibernated. To wake it, run {WakeCommand}";
 
     public JsonNode? Spec => json["spec"];
 
     public JsonNode? Status => json["status"];
 
     /// <summary>Null if the cluster has no archive.</summary>
-    public JsonNode? ArchiveDestination =>
-        Spec.At("archive") is { } archive ? archive["destination"] ?? Spec.At("snapshots.destination") : null;
+    public JsonNode? ArchiveDestination => ArchiveDestinationIn(Spec);
+
+    /// <summary>The Secret with the private key for the cluster's backups.</summary>
+    public string IdentitySecret =>
+        Spec.At("archive.identitySecret")?.Text() ??
+        Status.At("restoredFrom.identitySecret")?.Text() ??
+        Spec.At("bootstrap.fromSnapshot.identitySecret")?.Text() ??
+        $"{Name}-backup-identity";
 
     public JsonNode[] Members => Status.Items("members");
 
@@ -48,8 +65,13 @@ internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
     public bool IsStandby => Status.Text("phase") == "Standby";
 
     /// <summary>Whether it is sealed, replaced or a standby. It then does not become ready by itself.</summary>
-    public bool IsOutOfService => IsStandby || Status.Items("conditions").Any(
+    public bool IsOutOfService => IsStandby || IsReplaced || Status.Items("conditions").Any(
         each => each.Text("type") is "Ready" or "Degraded" && each.Text("reason") is "Sealed" or "Replaced");
+
+    /// <summary>Whether it has seen the mark that a promoted standby puts in its archive.</summary>
+    public bool IsReplaced => Status.IsTrue("archive.replaced");
+
+    public bool IsSealed => Status.Text("seal.step") is "Sealing" or "Sealed";
 
     public bool IsAsleep => Status.Text("hibernation.step") == "Asleep";
 
@@ -59,6 +81,9 @@ internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
 
     public static async Task<ClusterView> ReadAsync(Kubectl kubectl, string name) =>
         new(await kubectl.GetAsync($"{Resource}/{name}"), kubectl);
+
+    public static JsonNode? ArchiveDestinationIn(JsonNode? spec) =>
+        spec.At("archive") is { } archive ? archive["destination"] ?? spec.At("snapshots.destination") : null;
 
     /// <summary>The selector of the members' pods.</summary>
     public static string PodsOf(string name) => $"app.kubernetes.io/name=kv-node,kvoperator.io/cluster={name}";

@@ -37,7 +37,10 @@ internal static partial class Diagnosis
         ("MemberUnreachable", "True", true, "If its node runs, check the NetworkPolicies, DNS and certificates."),
         ("Following", "False", true, "Follow the message, and read the log of the standby's pod."),
         ("Promotable", "False", false, "Correct this now, before you need the standby."),
-        ("SourceNotified", "False", false, "Allow writing below replaced/ in that archive, or remove spec.standby."),
+        ("Promotable", "True", false, "A promotion would work, but correct this first if you can."),
+        ("SourceNotified", "False", false,
+            "The old source does not stop by itself, so hibernate it. Allow writing below replaced/ in its archive, " +
+            "or remove spec.standby."),
         ("AuthorityLost", "True", false, "Give clients their new certificates, and the new CA."),
         ("StorageReady", "False", false, "Check the members' PVCs with kubectl describe pvc."),
         ("BackupReady", "False", false, "Run kubectl kv backups NAME, and correct the cause."),
@@ -134,7 +137,9 @@ internal static partial class Diagnosis
                 string title = isFault ? reason : $"{type}={status} ({reason})";
                 var finding = new Finding(title, entry.Text("message"), AdviceOn(cluster, reason, advice), isFault)
                 {
-                    Command = NextCommands.For(reason, cluster.Name, cluster.Scope),
+                    Command = reason == "Replaced" && cluster.IsAsleep
+                        ? SiteHints.CommandToFollowFrom(cluster)
+                        : NextCommands.For(reason, cluster.Name, cluster.Scope),
                 };
                 yield return AwaitsResume(cluster, reason) ? WithResume(finding, cluster) : finding;
             }
@@ -147,7 +152,8 @@ internal static partial class Diagnosis
     private static Finding WithResume(Finding finding, ClusterView cluster) => finding with
     {
         Advice = "The operator repairs nothing while the cluster is paused. Let it go on:",
-        Command = $$$"""kubectl patch kvcluster {{{cluster.Arguments}}} --type merge -p '{"spec":{"paused":false}}'""",
+        Command = $"kubectl patch kvcluster {cluster.Arguments} {Kubectl.ManagerFlag} " +
+            """--type merge -p '{"spec":{"paused":false}}'""",
     };
 
     // The operator only waits for this, but the cluster is open to all clients meanwhile.
@@ -163,14 +169,14 @@ internal static partial class Diagnosis
             string message = $"The spec asks for authentication, but it is still off. {cause}";
             yield return new Finding("AuthenticationOff", message, "Follow the message, or correct spec.auth.", true)
             {
-                Command = $"kubectl edit kvcluster {cluster.Arguments}",
+                Command = cluster.EditCommand,
             };
         }
     }
 
     private static bool IsExpected(ClusterView cluster, string type, string reason)
     {
-        if (reason is "Forming" or "Hibernated" or "NoneYet" or "Starting")
+        if (reason is "Forming" or "Hibernated" or "NoneYet" or "Starting" or "Prepared")
             return true;
         if ((cluster.IsAsleep || cluster.IsStandby) && reason is "Suspended" or "Standby")
             return true;

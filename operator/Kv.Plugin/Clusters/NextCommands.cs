@@ -1,3 +1,5 @@
+using Kv.Plugin.Kube;
+
 namespace Kv.Plugin.Clusters;
 
 /// <summary>The command to paste for each problem. It makes the change that cures the problem. If the cure lies outside
@@ -12,8 +14,8 @@ internal static class NextCommands
         string pods = $"-l kvoperator.io/cluster={name} {scope}";
         return reason switch
         {
-            _ when IsCuredInSpec(reason) => $"kubectl edit kvcluster {cluster}",
-            "RecoveryRefused" => $"kubectl annotate kvcluster {cluster} kvoperator.io/recover-",
+            _ when IsCuredInSpec(reason) => $"kubectl edit kvcluster {cluster} {Kubectl.ManagerFlag}",
+            "RecoveryRefused" => $"kubectl annotate kvcluster {cluster} {Kubectl.ManagerFlag} kvoperator.io/recover-",
             "DataLost" or "UpgradeSnapshotFailed" => $"kubectl kv backups {cluster}",
             "Sealed" => $"kubectl kv switchover {cluster} --to-context OTHER-SITE",
             "Replaced" => $"kubectl kv hibernate {cluster}",

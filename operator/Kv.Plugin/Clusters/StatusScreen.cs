@@ -34,7 +34,7 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         WriteBackups(snapshots);
 
         // During an outage, this list would only push the advice off the screen.
-        if (!IsDown)
+        if (!IsDown || cluster.IsStandby)
             WriteProductionGaps();
         WriteFindings(findings.Where(each => !each.IsFault));
         return isWell;
@@ -78,7 +78,7 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
     {
         foreach (var volumes in cluster.Status.Items("oldVolumes").GroupBy(each => each.Number("recovery")))
         {
-            string way = volumes.Key > 0
+            string way = MayReturnTo(volumes.Key)
                 ? $" To return to them, run kubectl kv restore {cluster.Arguments} --old-volumes {volumes.Key}"
                 : "";
             screen.Fact(
@@ -86,6 +86,17 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
                 $"{string.Join(", ", volumes.Select(each => each.Text("name")))} " +
                 $"({Screen.Bytes(volumes.Sum(each => each.Number("size")))}), kept until you delete them.{way}");
         }
+    }
+
+    private bool MayReturnTo(long? recovery)
+    {
+        // While the other site serves, a return would make a second writer.
+        if (cluster.IsOutOfService)
+            return false;
+
+        // A site that was promoted again still has the volumes of its time as the old source.
+        bool wasSource = (cluster.Status.At("setAside") ?? cluster.Spec.At("standby.setAside")) is not null;
+        return wasSource ? recovery == cluster.Status.Number("lastRecovery.number") : recovery > 0;
     }
 
     private static string WindowOf(JsonNode? timeline) =>

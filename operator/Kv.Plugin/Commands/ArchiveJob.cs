@@ -5,11 +5,12 @@ using System.Text.RegularExpressions;
 using Kv.Operator.ToolPods;
 using Kv.Plugin.Clusters;
 using Kv.Plugin.Kube;
+using Kv.Plugin.Sites;
 
 namespace Kv.Plugin.Commands;
 
-/// <summary>Builds and runs a Job with <c>archive undo</c> or <c>archive history</c>. It has the settings of the
-/// archiver's pod, so it can reach both the archive and the cluster.</summary>
+/// <summary>Builds and runs a Job with <c>archive undo</c>, <c>history</c> or <c>lost-writes</c>. It has the settings
+/// of the archiver's pod, so it can reach both the archive and the cluster.</summary>
 internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, JsonNode archiver, string command)
 {
     private const string Container = "archiver";
@@ -42,13 +43,24 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
     // requested.
     private long _scratchBytes = ((cluster.Members.Max(each => each.Number("dbSize")) ?? 0) / 4 * 5) + (256L << 20);
 
-    public static async Task<ArchiveJob> PrepareAsync(Invocation run, string command)
+    public string Command => command;
+
+    public string Cluster => cluster.Name;
+
+    private string IdentitySecret { get; init; } = "";
+
+    /// <param name="other">The archive to read; null for the cluster's own.</param>
+    public static async Task<ArchiveJob> PrepareAsync(Invocation run, string command, SourceArchive? other = null)
     {
         ClusterView cluster = await run.Change.ReadAsync();
         JsonNode archiver = (await run.Kubectl.GetAsync("pods", $"-lkvoperator.io/archiver={run.Name}")).Items("items")
             .MaxBy(each => each.Time("metadata.creationTimestamp")) ??
             throw new PluginException($"{run.Name} has no archiver. This needs spec.archive, and a running cluster");
-        var job = new ArchiveJob(run, cluster, archiver, command);
+        other?.ApplyTo(archiver, ArchiverIn(archiver.At("spec")));
+        var job = new ArchiveJob(run, cluster, archiver, command)
+        {
+            IdentitySecret = other?.IdentitySecret ?? cluster.IdentitySecret,
+        };
         await job.ChooseMemoryAsync();
         return job;
     }
@@ -204,8 +216,7 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
 
         // The error suggests --identity, which the plugin does not have: it passes the key through a Secret.
         return (output, error.Contains("--identity", StringComparison.Ordinal)
-            ? $"the archive is encrypted. Create the Secret {ArchiveMoment.IdentityOf(cluster)} with the private key "
-                + "in its key identity"
+            ? $"the archive is encrypted. Create the Secret {IdentitySecret} with the private key in its key identity"
             : error is "" ? $"it ended without a result ({ended.Text("reason")})" : error);
     }
 
@@ -262,11 +273,7 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
         variables.Add((JsonNode)new JsonObject { ["name"] = UndoOutput.FormatVariable, ["value"] = "json" });
 
         // Older files may be encrypted even if new ones are not.
-        string secret = ArchiveMoment.IdentityOf(cluster);
-        var key = new JsonObject { ["name"] = secret, ["key"] = "identity", ["optional"] = true };
-        JsonNode variable = JsonPaths.Nest("valueFrom.secretKeyRef", key);
-        variable["name"] = "AGE_IDENTITY";
-        variables.Add(variable);
+        variables.Add(SecretVariable.Of("AGE_IDENTITY", IdentitySecret, "identity"));
         return container;
     }
 

@@ -41,13 +41,6 @@ internal sealed record ArchiveMoment(string? Time, long? Revision, string? Delet
             "--to must be latest, a revision, an age such as 10m, or a time with a zone: 2026-01-31T12:00:00Z"),
     };
 
-    /// <summary>The Secret with the private key for the cluster's backups.</summary>
-    public static string IdentityOf(ClusterView cluster) =>
-        cluster.Spec.At("archive.identitySecret")?.Text() ??
-        cluster.Status.At("restoredFrom.identitySecret")?.Text() ??
-        cluster.Spec.At("bootstrap.fromSnapshot.identitySecret")?.Text() ??
-        $"{cluster.Name}-backup-identity";
-
     /// <summary>The value of <c>spec.bootstrap.fromSnapshot.archive</c>. The API server drops nulls.</summary>
     public JsonObject Of(ClusterView cluster) => new()
     {

@@ -28,7 +28,8 @@ internal sealed class CommandTree
         Subcommand[] all =
         [
             .. ReadingCommands.All, .. StoreCommands.All, .. RoutineCommands.All, .. RecoveryCommands.All,
-            TopCommand.It, HistoryCommand.It, UndoCommand.It, AcceptCommand.It, .. SiteCommands.All,
+            TopCommand.It, HistoryCommand.It, UndoCommand.It, AcceptCommand.It,
+            StandbyCommand.It, SwitchoverCommand.It, PromoteCommand.It, LostWritesCommand.It,
             Subcommand.Of("completion", "Prints the script kubectl_complete-kv, to be saved in your PATH", [], run =>
             {
                 run.Screen.Raw(CompletionScript);

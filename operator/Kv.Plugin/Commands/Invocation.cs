@@ -46,6 +46,8 @@ internal sealed class Invocation(ParseResult parsed, CancellationToken interrupt
 
     public static Option<string?> Text(string name, string description) => new(name) { Description = description };
 
+    public static Option<bool> Flag(string name, string description) => new(name) { Description = description };
+
     public T? Of<T>(Option<T> option) => parsed.GetValue(option);
 
     public T? Of<T>(Argument<T> argument) => parsed.GetValue(argument);

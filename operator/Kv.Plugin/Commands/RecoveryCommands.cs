@@ -113,7 +113,7 @@ internal static class RecoveryCommands
             ? JsonPaths.Nest("name", snapshot.Name())
             : JsonPaths.Nest("archive", moment.Of(cluster));
         if ((snapshot.At("spec.destination") ?? cluster.ArchiveDestination).At("encryption") is not null)
-            source["identitySecret"] = ArchiveMoment.IdentityOf(cluster);
+            source["identitySecret"] = cluster.IdentitySecret;
         if (run.Of(NewRevision) is { } revision)
         {
             source["newRevision"] = revision;

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Kv.Plugin.Clusters;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
+using static Kv.Plugin.Clusters.RestorePhases;
 
 namespace Kv.Plugin.Commands;
 
@@ -9,8 +10,6 @@ namespace Kv.Plugin.Commands;
 /// <c>RestoreReconciler</c> describes the whole protocol.</summary>
 internal static class RestoreInPlace
 {
-    public const string Awaiting = "AwaitingConfirmation";
-
     /// <param name="from">The value of <c>spec.from</c>. The API server drops nulls.</param>
     public static async Task<int> RunAsync(Invocation run, JsonObject from, long? newRevision)
     {
@@ -44,12 +43,9 @@ internal static class RestoreInPlace
         });
         string entity = $"{ClusterView.Restores}/{created.Name()}";
         string plan = await AskAsync(change, entity, newRevision);
-        await change.Kubectl.RunAsync(
-            "patch", entity, "--type=merge", $"--patch={JsonPaths.Nest("spec.confirm", plan).ToJsonString()}");
+        await change.Kubectl.PatchAsync(entity, JsonPaths.Nest("spec.confirm", plan));
         return created;
     }
-
-    public static bool HasEnded(JsonNode restore) => restore.At("status.endedAt") is not null;
 
     /// <summary>Waits for the plan and asks the user to confirm it. If the user declines or interrupts, or the restore
     /// ends without a plan, the KvRestore is deleted, because it may hold a volume and delay the next restore. If only
@@ -61,7 +57,7 @@ internal static class RestoreInPlace
         try
         {
             restore = await change.FollowAsync(
-                entity, each => HasEnded(each) || each.Text("status.phase") == Awaiting, "status.message");
+                entity, each => HasEnded(each) || IsAwaitingConfirmation(each), "status.message");
             if (HasEnded(restore))
                 throw new PluginException(restore.Text("status.message"));
             if (newRevision is not null && (long?)restore.At("status.basis.newRevision") != newRevision)

@@ -117,7 +117,10 @@ internal static class RoutineCommands
 
     private static async Task<int> WakeAsync(Invocation run)
     {
-        if ((await run.Change.ReadUnpausedAsync()).Annotation(SkipsSnapshot).Length > 0)
+        ClusterView cluster = await run.Change.ReadUnpausedAsync();
+        if (cluster is { IsReplaced: true, IsSealed: false })
+            run.Screen.Line("A standby has replaced this cluster. Awake, it can be a second writer.", Tone.Bad);
+        if (cluster.Annotation(SkipsSnapshot).Length > 0)
             await run.Change.AnnotateAsync(SkipsSnapshot, null);
         await run.Change.PatchAsync(JsonPaths.Nest("spec.hibernated", null));
         ClusterView woken = await run.Change.FollowAsync(each => each.IsObserved && (each.IsUp || each.IsOutOfService));

@@ -30,5 +30,28 @@ internal static class JsonPaths
     public static JsonObject Nest(string path, JsonNode? value) => (JsonObject)path.Split('.').Reverse()
         .Aggregate(value, (inner, key) => new JsonObject { [key] = inner })!;
 
+    /// <summary>Removes a field, if it exists.</summary>
+    public static void RemoveAt(this JsonNode? node, string path)
+    {
+        int dot = path.LastIndexOf('.');
+        (node.At(path[..Math.Max(dot, 0)]) as JsonObject)?.Remove(path[(dot + 1)..]);
+    }
+
+    /// <summary>The merge patch that turns one object into another.</summary>
+    public static JsonObject PatchBetween(JsonObject before, JsonObject after)
+    {
+        var patch = new JsonObject();
+        foreach (string key in before.Select(each => each.Key).Union(after.Select(each => each.Key)))
+        {
+            if (JsonNode.DeepEquals(before[key], after[key]))
+                continue;
+            patch[key] = before[key] is JsonObject old && after[key] is JsonObject wanted
+                ? PatchBetween(old, wanted)
+                : after[key]?.DeepClone();
+        }
+
+        return patch;
+    }
+
     public static JsonArray CopyOf(IEnumerable<JsonNode> items) => new([.. items.Select(each => each.DeepClone())]);
 }

@@ -11,16 +11,23 @@ namespace Kv.Plugin.Kube;
 /// <param name="Namespace">Null to use the context's namespace.</param>
 internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationToken Interrupted)
 {
+    /// <summary>Flux removes the fields of every manager whose name begins with kubectl, even if Git never sets them.
+    /// </summary>
+    public const string ManagerFlag = "--field-manager=kv-admin";
+
     private static readonly TimeSpan CallTimeout = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan LoginTimeout = TimeSpan.FromMinutes(15);
     private static readonly TaskCompletionSource FirstCall = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private static int _callCount;
 
+    /// <summary>Null for the kubeconfig's current context.</summary>
+    public string? Context =>
+        Flags.LastOrDefault(each => each.StartsWith("--context=", StringComparison.Ordinal))?.Split('=', 2)[1];
+
     /// <summary>The context and namespace that the user has given, as flags with a leading space.</summary>
     public string Place =>
-        $" {Flags.LastOrDefault(each => each.StartsWith("--context", StringComparison.Ordinal))}".TrimEnd() +
-        (Namespace is null ? "" : $" -n {Namespace}");
+        (Context is null ? "" : $" --context={Context}") + (Namespace is null ? "" : $" -n {Namespace}");
 
     /// <summary>The flags as a shell needs them. If one is repeated, the last counts, as in kubectl.</summary>
     public IEnumerable<string> QuotedFlags =>
@@ -65,8 +72,31 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
         }
     }
 
-    public async Task<JsonNode> CreateAsync(JsonNode entity) =>
-        JsonNode.Parse(await SendAsync(entity, ["create", "--output=json", "--filename=-"]))!;
+    /// <summary>Returns null if the object is missing. Unlike <see cref="FindAsync"/>, it throws for any other failure.
+    /// </summary>
+    public async Task<JsonNode?> GetIfExistsAsync(string entity)
+    {
+        string json = await RunAsync("get", "--output=json", "--ignore-not-found", entity);
+        return string.IsNullOrWhiteSpace(json) ? null : JsonNode.Parse(json);
+    }
+
+    public async Task<JsonNode> CreateAsync(JsonNode entity, params string[] flags) =>
+        JsonNode.Parse(await SendAsync(entity, ["create", "--output=json", "--filename=-", ManagerFlag, .. flags]))!;
+
+    public Task PatchAsync(string entity, JsonObject patch) =>
+        RunAsync("patch", entity, "--type=merge", $"--patch={patch.ToJsonString()}", ManagerFlag);
+
+    /// <summary>The namespace that the calls use, which may be that of the context.</summary>
+    public async Task<string> ResolveNamespaceAsync()
+    {
+        string name = Namespace ?? await RunAsync("config", "view", "--minify", "--output=jsonpath={..namespace}");
+        return string.IsNullOrWhiteSpace(name) ? "default" : name.Trim();
+    }
+
+    public static string Quote(string word) =>
+        word.All(each => char.IsAsciiLetterOrDigit(each) || "-_=./:@".Contains(each))
+            ? word
+            : $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 
     // The first call runs alone, because each of several calls would ask the user to log in.
     private async Task<string> SendAsync(JsonNode? input, string[] arguments)
@@ -123,9 +153,4 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
     // kubectl logs each retry before it prints the error.
     private static string WithoutRetries(string error) => string.Join('\n', error.Trim().Split('\n')
         .Where(line => line is not ['E', >= '0' and <= '9', ..]).DefaultIfEmpty(error.Trim()));
-
-    private static string Quote(string word) =>
-        word.All(each => char.IsAsciiLetterOrDigit(each) || "-_=./:@".Contains(each))
-            ? word
-            : $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 }

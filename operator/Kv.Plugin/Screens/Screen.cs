@@ -122,9 +122,9 @@ internal sealed class Screen(TextWriter output, TextReader input, int width, boo
     public static string Moment(DateTimeOffset? time) =>
         time?.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture) ?? "-";
 
-    private static string Clean(string text) => string.Concat(text.Select(each => char.IsControl(each) ? ' ' : each));
+    public static string Clean(string text) => string.Concat(text.Select(each => char.IsControl(each) ? ' ' : each));
 
-    private static IEnumerable<string> Wrap(string text, int width)
+    public static IEnumerable<string> Wrap(string text, int width)
     {
         string rest = Clean(text);
         while (rest.Length > width)

@@ -1,5 +1,6 @@
 using Etcdserverpb;
 using Google.Protobuf;
+using Kv.Kubernetes;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Programs;
 using Kv.Testing;
@@ -19,8 +20,8 @@ public sealed class SwitchoverScenarios(ScenarioFixture site) : IClassFixture<Sc
     {
         _archive.PersistentVolumeClaim = new() { ClaimName = await site.NewClaimAsync("archive") };
         await using ScenarioCluster east = await CreateAsync("east", standby: null);
-        await using ScenarioCluster west = await CreateAsync("west", new() { Cluster = "east" });
-        string id = (await east.GetAsync()).Status.ClusterId!;
+        await _plugin.RunAsync("standby", "east", "--to-cluster=west", "--yes");
+        await using var west = new ScenarioCluster(site, "west");
         string[] switchover = ["switchover", "east", "--to-cluster=west", "--yes"];
 
         await west.ChangeAsync("""{"standby":{"cluster":"nowhere"}}""");
@@ -35,14 +36,41 @@ public sealed class SwitchoverScenarios(ScenarioFixture site) : IClassFixture<Sc
         await _plugin.RunAsync(switchover);
         Assert.Equal(last + 1, await PutAsync(west));
         await west.UntilAsync("mark the source", now => ScenarioCluster.IsTrue(now, "SourceNotified"));
-        await east.UntilAsync("sleep", now => ScenarioCluster.IsTrue(now, "Hibernated"));
+        await UntilStoppedAsync(east);
 
-        await site.Kubectl.RunAsync("delete", "kvc/east", "-n", site.Space);
-        await using ScenarioCluster back = await CreateAsync("east", new() { Cluster = "west", SetAside = id });
+        await _plugin.RunAsync("standby", "west", "--to-cluster=east", "--yes");
+        Assert.Equal("data-east-0", Assert.Single((await east.GetAsync()).Status.OldVolumes!).Name);
         await _plugin.RunAsync("promote", "east", "--force", "--yes");
-        Assert.True(await PutAsync(back) > last + 1_000_000);
-        Assert.Equal("data-east-0", Assert.Single((await back.GetAsync()).Status.OldVolumes!).Name);
-        await west.UntilAsync("be replaced", now => now.Status.Conditions!.Any(c => c.Reason == "Replaced"));
+        Assert.True(await PutAsync(east) > last + 1_000_000);
+        await UntilStoppedAsync(west);
+        await east.UntilAsync("be archived", now => ScenarioCluster.IsTrue(now, "ArchiveReady"));
+        Assert.Contains("No writes are missing.", await _plugin.RunAsync("lost-writes", "east"), Ordinal);
+
+        // The way back of release 10.4.0.
+        string id = (await west.GetAsync()).Status.ClusterId!;
+        await site.Kubectl.RunAsync("delete", "kvc/west", "-n", site.Space);
+        await using ScenarioCluster back = await CreateAsync("west", new() { Cluster = "east", SetAside = id });
+        Assert.Equal("data-west-0", Assert.Single((await back.GetAsync()).Status.OldVolumes!).Name);
+    }
+
+    [Fact]
+    public async Task A_new_standby_keeps_the_copied_CA_and_passwords()
+    {
+        _archive.PersistentVolumeClaim = new() { ClaimName = await site.NewClaimAsync("archive") };
+        await using ScenarioCluster source = await CreateAsync("left", standby: null, spec =>
+            (spec.Tls, spec.Auth) = (new() { Client = new() }, new() { Enabled = true }));
+        await site.Client.CreateAsync(new V1KvUser
+        {
+            Metadata = new() { Name = "left-shop", NamespaceProperty = site.Space },
+            Spec = { Cluster = "left", Permissions = [new() { Prefix = "/shop/", Access = KeyAccess.Read }] },
+        });
+        string login = await ReadLoginAsync("left-shop");
+
+        await _plugin.RunAsync("standby", "left", "--to-cluster=right", "--yes");
+
+        await using var standby = new ScenarioCluster(site, "right");
+        Assert.Contains((await standby.GetAsync()).Status.Conditions!, each => each.Reason == "Prepared");
+        Assert.Equal(login, await ReadLoginAsync("right-shop"));
     }
 
     [Fact]
@@ -73,9 +101,23 @@ public sealed class SwitchoverScenarios(ScenarioFixture site) : IClassFixture<Sc
     internal static Task UntilPreparedAsync(ScenarioCluster standby, TimeSpan? within = null) => standby.UntilAsync(
         "follow", now => ScenarioCluster.IsTrue(now, "Following") && ScenarioCluster.IsTrue(now, "Promotable"), within);
 
+    internal static Task<V1KvCluster> UntilStoppedAsync(ScenarioCluster source, TimeSpan? within = null) =>
+        source.UntilAsync(
+            "stop as replaced",
+            now => ScenarioCluster.IsTrue(now, "Hibernated") && now.Status.Archive?.Replaced == true,
+            within);
+
     private static async Task<long> PutAsync(ScenarioCluster cluster) => (await cluster.AskAsync(
         calls => new KV.KVClient(calls).PutAsync(new PutRequest { Key = ByteString.CopyFromUtf8("a") }),
         ScenarioCluster.WaitTimeout)).Header.Revision;
+
+    private async Task<string> ReadLoginAsync(string user)
+    {
+        await site.UntilAsync(
+            user, async () => (await site.Client.GetAsync<V1KvUser>(user, site.Space))?.Status.Phase == "Ready");
+        return await site.Kubectl.RunAsync(
+            "get", $"secret/{user}", "-n", site.Space, "-o", @"jsonpath={.data['username','password','ca\.crt']}");
+    }
 
     /// <summary>Seals by hand for a plan that is never confirmed, so that the standby cannot be faster.</summary>
     private async Task SealAsync(ScenarioCluster source, ScenarioCluster standby)
@@ -92,13 +134,15 @@ public sealed class SwitchoverScenarios(ScenarioFixture site) : IClassFixture<Sc
         await source.UntilAsync("be sealed", now => now.Status.Seal?.Step == SealStep.Sealed);
     }
 
-    private async Task<ScenarioCluster> CreateAsync(string name, StandbySpec? standby)
+    private async Task<ScenarioCluster> CreateAsync(
+        string name, StandbySpec? standby, Action<KvClusterSpec>? change = null)
     {
         standby?.Destination = _archive;
         ScenarioCluster cluster = await ScenarioCluster.CreateNamedAsync(site, name, spec =>
         {
             (spec.Replicas, spec.Standby, spec.Storage.Retention.WhenDeleted) = (1, standby, VolumeRetention.Retain);
             spec.Archive = new ArchiveSpec { Destination = _archive, IntervalSeconds = 2, VerifyEvery = "never" };
+            change?.Invoke(spec);
         });
         await (standby is null
             ? cluster.UntilAsync("be archived", now => ScenarioCluster.IsTrue(now, "ArchiveReady"))

@@ -1,0 +1,44 @@
+using System.CommandLine;
+using Kv.Plugin.Kube;
+
+namespace Kv.Plugin.Commands;
+
+/// <summary>The result of a Job that lists changes from an archive. The other lines of its log are notes, which go to
+/// the standard error.</summary>
+/// <param name="ExitCode">1 if the list may be incomplete.</param>
+internal sealed record ArchiveListing(string[] Lines, int ExitCode)
+{
+    // The result must fit in the pod's log. The kubelet keeps 10 MiB of it.
+    private const int ChangesMax = 5000;
+
+    public static Option<int> CreateLimit(int usual) =>
+        new("--limit") { Description = "list the newest so many", DefaultValueFactory = _ => usual };
+
+    public static string LimitFlag(int limit) => limit is < 1 or > ChangesMax
+        ? throw new PluginException($"--limit must be from 1 to {ChangesMax}")
+        : $"--limit={limit}";
+
+    public static bool IsJsonList(string line) => line is ['[', .., ']'];
+
+    /// <param name="isResult">Whether a line of the log is part of the list.</param>
+    public static async Task<ArchiveListing> ReadAsync(ArchiveJob job, string[] flags, Func<string, bool> isResult)
+    {
+        await Console.Error.WriteLineAsync("Replaying the archive in a Job.");
+        (string log, string? failure) = await job.RunAsync(flags, each => LinesOf(each).Any(isResult));
+        if (failure is not null)
+        {
+            throw new PluginException(failure.Contains($"\"{job.Command}\"", StringComparison.Ordinal)
+                ? $"the image of {job.Cluster} has no {job.Command} command. Upgrade the cluster"
+                : $"the Job has failed: {failure}");
+        }
+
+        string[] notes = [.. LinesOf(log).Where(each => !isResult(each))];
+        foreach (string note in notes)
+            await Console.Error.WriteLineAsync(note);
+        bool hasFailed = notes.Any(each => each.StartsWith("Error:", StringComparison.Ordinal));
+        return new ArchiveListing([.. LinesOf(log).Where(isResult)], hasFailed ? 1 : 0);
+    }
+
+    private static string[] LinesOf(string log) =>
+        log.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+}

@@ -1,0 +1,23 @@
+using System.CommandLine;
+using Kv.Plugin.Sites;
+
+namespace Kv.Plugin.Commands;
+
+/// <summary>The flags that name a new site's own bucket, by the field of a store that each sets.</summary>
+internal static class BucketOptions
+{
+    private static readonly Dictionary<string, Option<string?>> Fields = new()
+    {
+        ["bucket"] = Invocation.Text("--bucket", "the new site's own bucket; in Azure, ACCOUNT/CONTAINER"),
+        ["endpoint"] = Invocation.Text("--endpoint", "that bucket's endpoint; default: the source's"),
+        ["region"] = Invocation.Text("--region", "that bucket's region in S3; default: the source's"),
+        ["kmsKeyId"] = Invocation.Text("--kms-key", "that bucket's KMS key in S3; default: the source's"),
+        ["credentialsSecret"] =
+            Invocation.Text("--credentials-secret", "the new site's Secret for that bucket; default: the source's"),
+    };
+
+    public static IEnumerable<Option<string?>> All => Fields.Values;
+
+    public static SiteBucket Read(Invocation run) => new(Fields
+        .Where(each => run.Of(each.Value) is not null).ToDictionary(each => each.Key, each => run.Of(each.Value)!));
+}

@@ -1,0 +1,73 @@
+using System.CommandLine;
+using Kv.Plugin.Clusters;
+using Kv.Plugin.Kube;
+using Kv.Plugin.Screens;
+using Kv.Plugin.Sites;
+
+namespace Kv.Plugin.Commands;
+
+/// <summary>Runs <c>archive lost-writes</c> in a Job, on the archive of the cluster that a promotion has replaced.
+/// </summary>
+internal static class LostWritesCommand
+{
+    private static readonly Option<int> Limit = ArchiveListing.CreateLimit(1000);
+    private static readonly Option<bool> Json = Invocation.Flag("--json", "print a JSON array, with the values");
+
+    private static readonly Option<string?> Source =
+        Invocation.Text("--cluster-id", "the ID of the old source; default: the one that was replaced last");
+
+    private static readonly Option<string?> After =
+        Invocation.Text("--after-revision", "the last revision that the new site has; default: that of the promotion");
+
+    public static Subcommand It { get; } = Subcommand.Of(
+        "lost-writes",
+        "Lists the writes of the old source that a promoted cluster lacks",
+        [Invocation.Cluster, Limit, Json, Source, After, Invocation.Minutes],
+        RunAsync);
+
+    private static async Task<int> RunAsync(Invocation run)
+    {
+        string limit = ArchiveListing.LimitFlag(run.Of(Limit));
+        ClusterView cluster = await run.Change.ReadAsync();
+        ArchiveJob job = await ArchiveJob.PrepareAsync(run, "lost-writes", ArchiveOf(cluster));
+
+        // Only JSON has the values. They pass through the pod's log, so they are read only on request.
+        string[] flags = [limit, $"--write-out={(run.Of(Json) ? "json" : "table")}", .. PointOf(run, cluster)];
+        ArchiveListing listing =
+            await ArchiveListing.ReadAsync(job, flags, run.Of(Json) ? ArchiveListing.IsJsonList : IsOfTable);
+        foreach (string line in listing.Lines)
+            run.Screen.Raw(run.Of(Json) ? line : Screen.Clean(line));
+        return listing.ExitCode;
+    }
+
+    private static bool IsOfTable(string line) => line is ['┌' or '│' or '├' or '└', ..];
+
+    private static SourceArchive ArchiveOf(ClusterView cluster)
+    {
+        if (cluster.Id == "" || (cluster.IsReplaced && cluster.IsAsleep))
+        {
+            throw new PluginException(
+                $"{cluster.Arguments} does not serve. Run this command at the site that was promoted, where it reads " +
+                "the old source's archive");
+        }
+
+        // A replaced cluster may have been promoted itself once, and still have that spec.standby.
+        if (cluster.IsReplaced && cluster.ArchiveDestination is not null)
+            return SourceArchive.WrittenBy(cluster);
+        return cluster.Spec.At("standby") is not null
+            ? SourceArchive.FollowedBy(cluster)
+            : throw new PluginException(
+                $"{cluster.Arguments} has no spec.standby, which names the old source's archive. If this is the " +
+                "promoted cluster, add that field again: it has no effect on a cluster that serves");
+    }
+
+    /// <summary>The mark has the revision of the promotion. Until it is set, the status has that.</summary>
+    private static IEnumerable<string> PointOf(Invocation run, ClusterView cluster)
+    {
+        string known = cluster.IsReplaced ? cluster.Id : cluster.Status.Text("standby.sourceId");
+        string id = run.Of(Source) ?? known;
+        string unmarked = id == known && !cluster.IsReplaced ? cluster.Status.Text("standby.revision") : "";
+        string[] flags = [$"--cluster-id={id}", $"--after-revision={run.Of(After) ?? unmarked}"];
+        return flags.Where(flag => !flag.EndsWith('='));
+    }
+}

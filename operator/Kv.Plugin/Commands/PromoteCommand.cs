@@ -1,0 +1,56 @@
+using System.CommandLine;
+using Kv.Plugin.Clusters;
+using Kv.Plugin.Kube;
+using Kv.Plugin.Screens;
+using Kv.Plugin.Sites;
+
+namespace Kv.Plugin.Commands;
+
+/// <summary>Promotes a standby without its source, and shows what is left to do.</summary>
+internal static class PromoteCommand
+{
+    private static readonly TimeSpan MarkMax = TimeSpan.FromSeconds(20);
+
+    private static readonly Option<bool> Force =
+        Invocation.Flag("--force", "the source is lost; its last writes may be too");
+
+    private static readonly Option<bool> Drill =
+        Invocation.Flag("--drill", "only try the promotion, and leave the source alone");
+
+    public static Subcommand It { get; } = Subcommand.Of(
+        "promote",
+        "Promotes a standby without its source",
+        [Invocation.Cluster, Force, Drill, Invocation.Yes, Invocation.Minutes],
+        RunAsync);
+
+    private static async Task<int> RunAsync(Invocation run)
+    {
+        if (run.Of(Force) == run.Of(Drill))
+            throw new PluginException("pass --force or --drill. If the source runs, use kubectl kv switchover");
+        await RestoreInPlace.RunAsync(run, Switchovers.Origin(run.Of(Force) ? "Forced" : "Drill"), newRevision: null);
+        if (run.Of(Force))
+            await ShowNextStepsAsync(run.Screen, run.Change);
+        else
+            run.Screen.Line("Keep the source's clients away. After the drill, delete this KvCluster and its PVCs.");
+        return 0;
+    }
+
+    private static async Task ShowNextStepsAsync(Screen screen, ClusterChange change)
+    {
+        screen.Line($"Move the clients to {change.Name}. They must read everything again.", Tone.Strong);
+        await change.HappensWithinAsync(
+            MarkMax, each => each.Condition("SourceNotified").Text("status") is "True" or "False");
+        ClusterView promoted = await change.ReadAsync();
+        if (!promoted.Says("SourceNotified"))
+        {
+            screen.Line(
+                "The old source's archive is not marked yet. If the old source returns before that, it takes " +
+                "writes: hibernate it. The condition SourceNotified shows the attempts.",
+                Tone.Warning);
+        }
+
+        screen.Line("When the old site is back, list the writes that this one lacks, and make it a standby:");
+        screen.Command($"kubectl kv lost-writes {promoted.Arguments}");
+        screen.Command(SiteHints.CommandToBeFollowed(promoted));
+    }
+}

@@ -1,0 +1,203 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using Kv.Plugin.Clusters;
+using Kv.Plugin.Kube;
+using Kv.Plugin.Screens;
+using Kv.Plugin.Sites;
+
+namespace Kv.Plugin.Commands;
+
+/// <summary>Gives a running cluster a standby: a new one, or its old source. It only creates objects, except for the
+/// old source's KvCluster, and each step is skipped once it is done. So it can be interrupted and run again.</summary>
+internal sealed class StandbyCommand(ClusterChange source, ClusterChange standby, StandbyPlan plan)
+{
+    /// <summary>Enough for the members to stop. An earlier operator never sets the volumes aside.</summary>
+    private static readonly TimeSpan SetAsideMax = TimeSpan.FromMinutes(5);
+
+    /// <summary>The requests of a past switchover, which must not apply to the cluster's next life.</summary>
+    private static readonly string[] OldRequests = ["seal", "unseal", "hibernate-without-snapshot"];
+
+    private static readonly Option<string?> Credentials = Invocation.Text(
+        "--source-credentials-secret", "the standby's Secret for the source's archive; default: the source's");
+
+    private static readonly Option<string?> StorageClass =
+        Invocation.Text("--storage-class", "the new site's StorageClass; default: the source's");
+
+    private static readonly Option<bool> SecretsOnly =
+        Invocation.Flag("--secrets-only", "copy only the Secrets, because the rest comes from Git");
+
+    private static readonly Option<string?>[] Choices = [.. BucketOptions.All, Credentials, StorageClass];
+
+    public static Subcommand It { get; } = Subcommand.Of(
+        "standby",
+        "Creates a standby of a running cluster, or makes the old source one",
+        [
+            Invocation.Cluster, .. OtherSite.Options, .. Choices, OtherSite.Print, SecretsOnly, Invocation.Yes,
+            Invocation.Minutes,
+        ],
+        RunAsync);
+
+    private Screen Screen => standby.Screen;
+
+    private static async Task<int> RunAsync(Invocation run)
+    {
+        if (run.Of(OtherSite.Print) && run.Of(SecretsOnly))
+            throw new PluginException("Secrets are never printed. Pass either --print or --secrets-only");
+        ClusterView from = await run.Change.ReadAsync();
+        ClusterChange standby = OtherSite.Of(run);
+        Kubectl to = standby.Kubectl with { Namespace = await standby.Kubectl.ResolveNamespaceAsync() };
+        var sites = new SiteReader(run.Kubectl, to) { IsLenient = run.Of(OtherSite.Print) };
+        var choices = new StandbyChoices(BucketOptions.Read(run), run.Of(StorageClass), run.Of(Credentials));
+        StandbyPlan plan = await StandbyPlan.MakeAsync(from, sites, standby.Name, choices);
+
+        var command = new StandbyCommand(run.Change, standby with { Kubectl = to }, plan);
+        if (run.Of(OtherSite.Print))
+            new StandbyManifests(new YamlOutput(run.Screen), plan).Print(CommandOf(run, plan));
+        else if (run.Of(SecretsOnly))
+            await command.CopySecretsAsync();
+        else
+            await command.CarryOutAsync();
+        return 0;
+    }
+
+    private static string CommandOf(Invocation run, StandbyPlan plan) => string.Join(
+        ' ',
+        Choices.Where(each => run.Of(each) is not null).Select(each => Kubectl.Quote($"{each.Name}={run.Of(each)}"))
+            .Prepend(SiteHints.Command("standby", plan.Source, plan.Target)));
+
+    private async Task CopySecretsAsync()
+    {
+        ObjectCopy[] secrets = [.. plan.Copies.Where(each => each.IsSecret)];
+        Screen.Line($"The Secrets for {plan.Target.Arguments}, from {plan.Source.Arguments}:", Tone.Strong);
+        Show(secrets);
+        if (secrets.Any(each => each.State == CopyState.ToCreate))
+            await standby.ConfirmAsync();
+        await CreateAsync(secrets);
+        RequireFound(secrets);
+        Screen.Line("The standby's site has its Secrets. Now apply the manifests.", Tone.Good);
+    }
+
+    private async Task CarryOutAsync()
+    {
+        Screen.Line(plan.Summary, Tone.Strong);
+        Show(plan.Copies);
+        foreach (string warning in plan.Warnings)
+            Screen.Line($"Warning: {warning}", Tone.Warning);
+        RequireFound(plan.Copies);
+
+        // No Secret is copied for a KvCluster that the API server would reject.
+        if (plan.Kind == TargetKind.NewSite)
+            await standby.Kubectl.CreateAsync(plan.Manifest, "--dry-run=server");
+        if (plan.ChangesAnything)
+            await standby.ConfirmAsync();
+
+        // Until the source has stored its first base, a standby could choose an earlier cluster in the same folder.
+        if (await ConditionWait.ForArchiveAsync(source) is { } unready)
+            throw new PluginException($"the source's archive is not ready, so nothing was changed. {Why(unready)}");
+        await CreateAsync(plan.Copies);
+        if (plan.Kind == TargetKind.NewSite)
+            await standby.Kubectl.CreateAsync(plan.Manifest);
+        if (plan.Kind == TargetKind.OldSource)
+            await SetAsideAsync();
+        await EndHibernationAsync();
+        await AwaitPromotableAsync();
+    }
+
+    private void Show(IReadOnlyList<ObjectCopy> copies)
+    {
+        if (copies.Count == 0)
+            return;
+        Screen.Table(
+            ["OBJECT", "ACTION", "PURPOSE"],
+            copies.Select(each => (
+                new[] { each.Title, ActionFor(each.State), each.Purpose },
+                each.State is CopyState.Differs or CopyState.Missing ? Tone.Warning : Tone.Plain)));
+    }
+
+    private static string ActionFor(CopyState state) => state switch
+    {
+        CopyState.ToCreate => "copy",
+        CopyState.Exists => "keep",
+        CopyState.Differs => "keep, though it differs",
+        _ => "missing at both sites",
+    };
+
+    private static string Why(JsonNode condition) => $"{condition.Text("reason")}: {condition.Text("message")}";
+
+    private void RequireFound(IEnumerable<ObjectCopy> copies)
+    {
+        if (copies.FirstOrDefault(each => each is { IsRequired: true, State: CopyState.Missing }) is { } missing)
+        {
+            throw new PluginException(
+                $"the standby needs the {missing.Title} ({missing.Purpose}). Create it with kubectl create secret " +
+                $"generic {missing.Name} {plan.Target.Scope} and its keys, and run this command again");
+        }
+    }
+
+    private async Task CreateAsync(IEnumerable<ObjectCopy> copies)
+    {
+        foreach (ObjectCopy copy in copies.Where(each => each.State == CopyState.ToCreate))
+        {
+            Kubectl site = standby.Kubectl with { Namespace = copy.Manifest.Text("metadata.namespace") };
+            await site.CreateAsync(copy.Manifest!);
+        }
+    }
+
+    private async Task SetAsideAsync()
+    {
+        // A sealed cluster has no writes that a snapshot would have to save.
+        if (plan.Target.IsSealed && !plan.Target.IsAsleep && plan.Spec.IsTrue("hibernated"))
+            await standby.AnnotateAsync("hibernate-without-snapshot", "true");
+        await standby.PatchAsync(plan.Patch);
+        if (!await standby.HappensWithinAsync(SetAsideMax, each => each.Id == "", each => each.Status.Text("message")))
+        {
+            throw new PluginException(
+                $"{standby.Title} has not set its volumes aside yet. That needs an operator of release 10.5.0 or " +
+                $"later at its site. Run kubectl kv status {plan.Target.Arguments}, and then this command again");
+        }
+    }
+
+    private async Task EndHibernationAsync()
+    {
+        string[] requests = [.. OldRequests.Select(name => $"kvoperator.io/{name}")];
+        if (!plan.Spec.IsTrue("hibernated") && OldRequests.All(name => plan.Target.Annotation(name) == ""))
+            return;
+        JsonObject patch = JsonPaths.Nest("spec.hibernated", null);
+        patch["metadata"] = JsonPaths.Nest(
+            "annotations", new JsonObject(requests.Select(key => KeyValuePair.Create(key, (JsonNode?)null))));
+        await standby.PatchAsync(patch);
+    }
+
+    private async Task AwaitPromotableAsync()
+    {
+        JsonNode? unmet = await ConditionWait.ForStandbyAsync(standby);
+        if (unmet.Text("reason") == "OtherCluster" && await TryNameTimelineAsync())
+            unmet = await ConditionWait.ForStandbyAsync(standby);
+        if (unmet is not null)
+        {
+            throw new PluginException(
+                $"{standby.Title} is not ready to take over. {Why(unmet)} The operator keeps trying. Correct the " +
+                "cause, and run this command again");
+        }
+
+        ClusterView ready = await standby.ReadAsync();
+        StandbyChecks.RequireStandbyOf(plan.Source, ready);
+        new StatusScreen(Screen, ready, DateTimeOffset.UtcNow).WriteOldVolumes();
+        JsonNode? promotable = ready.Condition("Promotable");
+        Screen.Line(promotable.Text("message"), promotable.Text("reason") == "Prepared" ? Tone.Good : Tone.Warning);
+        Screen.Line($"{standby.Name} follows its source. To switch over, run:", Tone.Good);
+        Screen.Command(SiteHints.Command("switchover", plan.Source, ready));
+    }
+
+    /// <summary>The source's folder also has the archive of an earlier cluster that was never marked as replaced.
+    /// </summary>
+    private async Task<bool> TryNameTimelineAsync()
+    {
+        long? timeline = (await source.ReadAsync()).Status.Number("archive.timeline");
+        if (timeline is null || (await standby.ReadAsync()).Status.At("standby.revision") is not null)
+            return false;
+        Screen.Line($"The source writes the timeline {timeline}, so the standby gets that in spec.standby.timeline.");
+        await standby.PatchAsync(JsonPaths.Nest("spec.standby.timeline", timeline));
+        return true;
+    }
+}

@@ -1,0 +1,143 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using Kv.Plugin.Clusters;
+using Kv.Plugin.Kube;
+using Kv.Plugin.Screens;
+using Kv.Plugin.Sites;
+using static Kv.Plugin.Sites.Switchovers;
+
+namespace Kv.Plugin.Commands;
+
+/// <summary>Moves a cluster to its standby. The two operators decide which site may write. This command carries two
+/// values from the standby's KvRestore to the source, calls off a switchover that takes too long, and hibernates a
+/// replaced source that does not stop by itself. It can be interrupted and run again at any point.</summary>
+internal sealed class SwitchoverCommand(ClusterChange source, ClusterChange standby)
+{
+    /// <summary>Enough for the Job that sets the mark, and for the source's archiver to see it.</summary>
+    private static readonly TimeSpan SelfStopMax = TimeSpan.FromSeconds(45);
+
+    private static readonly Option<bool> CallOff =
+        Invocation.Flag("--call-off", "end a switchover that has not promoted yet");
+
+    private static readonly Option<int> Seconds = new("--call-off-after")
+    {
+        Description = "seconds after which the switchover is called off, unless the standby has matched the seal",
+        DefaultValueFactory = _ => 120,
+    };
+
+    public static Subcommand It { get; } = Subcommand.Of(
+        "switchover",
+        "Moves a cluster to its standby without losing a write",
+        [
+            Invocation.Cluster, .. OtherSite.Options, CallOff, Seconds, OtherSite.Print, Invocation.Yes,
+            Invocation.Minutes,
+        ],
+        run => run.Of(OtherSite.Print)
+            ? new SwitchoverManifests(run.Change, OtherSite.Of(run)).PrintAsync(run.Of(CallOff))
+            : new SwitchoverCommand(run.Change, OtherSite.Of(run)).RunAsync(run.Of(CallOff), run.Of(Seconds)));
+
+    private async Task<int> RunAsync(bool callsOff, int seconds)
+    {
+        ClusterView from = await source.ReadUnpausedAsync();
+        JsonNode? restore = await FindAsync(from);
+        if (restore is null && callsOff)
+            throw new PluginException($"no switchover is under way, and {source.Title} has no seal");
+        string entity = restore is null ? await CreateAsync(from) : $"{ClusterView.Restores}/{restore.Name()}";
+        string? failure = callsOff ? null : await TrySwitchAsync(entity, TimeSpan.FromSeconds(seconds));
+        if (callsOff && restore.Text("status.phase") is "Switching" or "Done")
+        {
+            standby.Screen.Line("It is too late to call the switchover off. Mend what the standby reports.", Tone.Bad);
+        }
+        else if (callsOff || failure is not null)
+        {
+            standby.Screen.Line($"{failure} Calling the switchover off.".TrimStart(), Tone.Bad);
+            await standby.Kubectl.PatchAsync(entity, JsonPaths.Nest("spec.callOff", true));
+        }
+
+        restore = await standby.FollowAsync(entity, RestorePhases.HasEnded, "status.message");
+        if (restore.Text("status.unsealKey") is { Length: > 0 } key)
+        {
+            await LiftAsync(key, SealOf(restore));
+            return callsOff ? 0 : throw new PluginException(failure ?? restore.Text("status.message"));
+        }
+
+        if (restore.Text("status.phase") != "Done")
+            throw new PluginException($"{restore.Text("status.message")} The source stays sealed");
+        await FinishAsync(from);
+        return callsOff ? throw new PluginException("it was too late to call the switchover off") : 0;
+    }
+
+    /// <summary>Finds the KvRestore of an interrupted run: the one whose seal the source has, or a confirmed one.
+    /// </summary>
+    private async Task<JsonNode?> FindAsync(ClusterView from)
+    {
+        JsonNode[] all = await ListAsync(standby);
+        return from.IsSealed
+            ? await OfSealAsync(from, standby, all)
+            : Array.Find(all, each => SourceOf(each) == from.Id && !IsDecided(each) && IsConfirmed(each));
+    }
+
+    private async Task<string> CreateAsync(ClusterView from)
+    {
+        RequirePair(from, await standby.ReadUnpausedAsync());
+        source.Screen.Line($"From {source.Title} to {standby.Title}", Tone.Strong);
+        return $"{ClusterView.Restores}/{(await RestoreInPlace.BeginAsync(standby, Origin(), null)).Name()}";
+    }
+
+    /// <returns>Why the switchover should be called off; null once the standby has decided.</returns>
+    private async Task<string?> TrySwitchAsync(string entity, TimeSpan limit)
+    {
+        try
+        {
+            JsonNode restore = await standby.Kubectl.GetAsync(entity);
+            if (IsDecided(restore))
+                return null;
+            source.Screen.Line("If this command is interrupted, run it again, with or without --call-off.");
+            await source.AnnotateAsync("seal", restore.Text("status.plan.sealRequest"));
+            ClusterView from = await (source with { Timeout = limit }).FollowAsync(each =>
+                each.Status.Text("seal.id") == SealOf(restore) && each.Status.Text("seal.step") != "Sealing");
+            if (from.Status.Text("seal.step") != "Sealed")
+                return $"The source was not sealed. {from.Status.Text("seal.message")}";
+            source.Screen.Line("The source is sealed, and accepts no writes.", Tone.Strong);
+            await (standby with { Timeout = limit }).FollowAsync(entity, IsDecided, "status.message");
+            return null;
+        }
+        catch (PluginException failure)
+        {
+            return $"{failure.Message}.";
+        }
+    }
+
+    private async Task FinishAsync(ClusterView from)
+    {
+        ClusterView to = await standby.ReadAsync();
+        standby.Screen.Line(MoveNotice(to), Tone.Strong);
+
+        // A sealed cluster still answers reads, and would keep its watchers waiting.
+        bool mayStopItself = !IsEarlierRelease(from) && !IsEarlierRelease(to);
+        if (mayStopItself && await source.HappensWithinAsync(SelfStopMax, IsStopping))
+        {
+            source.Screen.Line("The source stops its members, and keeps their volumes.");
+        }
+        else
+        {
+            source.Screen.Line("The source does not stop by itself, so it gets spec.hibernated.");
+            await source.AnnotateAsync("hibernate-without-snapshot", "true");
+            await source.PatchAsync(JsonPaths.Nest("spec.hibernated", true));
+        }
+
+        await standby.FollowAsync(each => each.IsUp);
+        standby.Screen.Line($"{standby.Name} is ready. To make the old source its standby, run:", Tone.Good);
+        standby.Screen.Command(SiteHints.Command("standby", to, from));
+    }
+
+    private async Task LiftAsync(string key, string seal)
+    {
+        await RequireUnpromotedAsync(standby);
+        await source.AnnotateAsync("unseal", key);
+        await source.FollowAsync(each => each.Status.Text("seal.step") is "Lifted" or "Refused" &&
+            each.Status.Items("seal.calledOff").Any(id => id.Text() == seal));
+        await source.AnnotateAsync("seal", null);
+        source.Screen.Line($"The switchover is called off. {source.Name} accepts writes.", Tone.Good);
+    }
+}

@@ -1,0 +1,59 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+
+namespace Kv.Plugin.Screens;
+
+/// <summary>Prints manifests as YAML, and everything else as comments, so that the output can be saved or applied.
+/// </summary>
+internal sealed partial class YamlOutput(Screen screen)
+{
+    private const int CommentWidth = 110;
+
+    public void Comment(string text = "")
+    {
+        foreach (string line in Screen.Wrap(text, CommentWidth))
+            screen.Raw($"# {line}".TrimEnd());
+    }
+
+    /// <summary>A command or a list item, which stays on one line.</summary>
+    public void Verbatim(string text) => screen.Raw($"#   {Screen.Clean(text)}");
+
+    /// <summary>Part of a manifest. It is a comment, because applying it alone would remove all other fields.</summary>
+    public void Fragment(JsonNode fields)
+    {
+        foreach (string line in LinesOf(fields))
+            Verbatim(line);
+    }
+
+    public void Manifest(JsonNode manifest) => screen.Raw(string.Join('\n', LinesOf(manifest).Prepend("---")));
+
+    private static IEnumerable<string> LinesOf(JsonNode? node) => node switch
+    {
+        JsonObject { Count: > 0 } fields => fields.SelectMany(each => LinesOf(each.Key, each.Value)),
+        JsonArray { Count: > 0 } items =>
+            items.SelectMany(item => LinesOf(item).Select((line, index) => (index == 0 ? "- " : "  ") + line)),
+        _ when node?.GetValueKind() == JsonValueKind.String => [Scalar(node.ToString())],
+        _ => [node?.ToJsonString() ?? "null"],
+    };
+
+    private static IEnumerable<string> LinesOf(string key, JsonNode? value) =>
+        value is JsonObject { Count: > 0 } or JsonArray { Count: > 0 }
+            ? LinesOf(value).Select(line => $"  {line}").Prepend($"{Scalar(key)}:")
+            : [$"{Scalar(key)}: {LinesOf(value).Single()}"];
+
+    private static string Scalar(string text) =>
+        PlainText().IsMatch(text) ? text : $"\"{string.Concat(text.Select(Escape))}\"";
+
+    private static string Escape(char each) => each switch
+    {
+        '"' or '\\' => $"\\{each}",
+        '\n' => "\\n",
+        _ when char.IsControl(each) || each is '\u2028' or '\u2029' or '\uFEFF' => $"\\u{(int)each:x4}",
+        _ => each.ToString(),
+    };
+
+    /// <summary>Text that YAML cannot take for a number, a time, a boolean or null.</summary>
+    [GeneratedRegex(@"\A(?!(?i:y|n|yes|no|on|off|true|false|null)\z)[A-Za-z/][-A-Za-z0-9_./]*\z")]
+    private static partial Regex PlainText();
+}

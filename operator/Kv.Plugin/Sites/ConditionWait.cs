@@ -1,0 +1,73 @@
+using System.Diagnostics;
+using System.Text.Json.Nodes;
+using Kv.Plugin.Clusters;
+using Kv.Plugin.Kube;
+
+namespace Kv.Plugin.Sites;
+
+/// <summary>Waits for conditions of a cluster, and stops once waiting is unlikely to help.</summary>
+internal static class ConditionWait
+{
+    /// <returns>Null once the archive is ready. Otherwise, the condition that says why it is not.</returns>
+    public static Task<JsonNode?> ForArchiveAsync(ClusterChange source) =>
+        RunAsync(source, cluster => FirstUnmet(cluster, "ArchiveReady"));
+
+    /// <returns>Null once the standby follows and can be promoted. Otherwise, the condition that says why not.
+    /// </returns>
+    public static async Task<JsonNode?> ForStandbyAsync(ClusterChange standby)
+    {
+        if (await RunAsync(standby, FindObstacle) is { } unmet)
+            return unmet;
+
+        // The trial of the mark only adds a warning, so the condition is true before that trial has ended.
+        await standby.HappensWithinAsync(TimeSpan.FromMinutes(1), each =>
+            !each.Condition("Promotable").Text("message").Contains("A Job tries", StringComparison.Ordinal));
+        return null;
+    }
+
+    private static JsonNode? FindObstacle(ClusterView standby)
+    {
+        if (standby.Says("SpecValid", "False"))
+            return standby.Condition("SpecValid");
+        if (standby.Says("Degraded"))
+            return standby.Condition("Degraded");
+        return FirstUnmet(standby, "Following", "Promotable");
+    }
+
+    private static async Task<JsonNode?> RunAsync(ClusterChange change, Func<ClusterView, JsonNode?> findUnmet)
+    {
+        var unchanged = Stopwatch.StartNew();
+        string reason = "";
+        return findUnmet(await change.FollowAsync(HasSettled, cluster => findUnmet(cluster).Text("message")));
+
+        bool HasSettled(ClusterView cluster)
+        {
+            if (findUnmet(cluster) is not { } unmet)
+                return true;
+            if (unmet.Text("reason") != reason)
+                unchanged.Restart();
+            reason = unmet.Text("reason");
+            return unchanged.Elapsed > PatienceFor(reason);
+        }
+    }
+
+    private static TimeSpan PatienceFor(string reason) => reason switch
+    {
+        // These take as long as the data needs.
+        "Starting" or "CatchingUp" or "Behind" => TimeSpan.MaxValue,
+
+        // A pod may wait for its image, or for a new node.
+        "PodNotRunning" or "MemberUntried" or "ArchiveUntried" or "NoData" or "NoStatus" => TimeSpan.FromMinutes(5),
+        _ => TimeSpan.FromMinutes(1),
+    };
+
+    private static JsonNode? FirstUnmet(ClusterView cluster, params string[] types)
+    {
+        string? type = cluster.IsObserved ? Array.Find(types, each => !cluster.Says(each)) : types[0];
+        if (type is null)
+            return null;
+        return cluster.IsObserved && cluster.Condition(type) is { } condition
+            ? condition
+            : new JsonObject { ["reason"] = "NoStatus", ["message"] = $"The operator has not reported {type} yet." };
+    }
+}

@@ -1,0 +1,40 @@
+using System.Text.Json.Nodes;
+
+namespace Kv.Plugin.Sites;
+
+internal enum CopyState
+{
+    /// <summary>Only the source's site has the object.</summary>
+    ToCreate,
+
+    /// <summary>The standby's site has it already.</summary>
+    Exists,
+
+    /// <summary>The standby's site has it with other contents, and keeps those.</summary>
+    Differs,
+
+    /// <summary>Neither site has it.</summary>
+    Missing,
+}
+
+/// <summary>An object that a standby needs at its site.</summary>
+/// <param name="Purpose">What the object is for, as the plan shows it.</param>
+internal sealed record ObjectCopy(string Kind, string Name, CopyState State, string Purpose)
+{
+    /// <summary>Null if the source's site lacks the object. For a Secret, it must never be printed.</summary>
+    public JsonObject? Manifest { get; init; }
+
+    /// <summary>Whether the standby cannot work at all without the object.</summary>
+    public bool IsRequired { get; init; }
+
+    public bool IsSecret => Kind == SpecReferences.Secret;
+
+    public string Title => $"{Kind} {Name}";
+
+    public static JsonObject ManifestOf(string apiVersion, string kind, string name, string @namespace) => new()
+    {
+        ["apiVersion"] = apiVersion,
+        ["kind"] = kind,
+        ["metadata"] = new JsonObject { ["name"] = name, ["namespace"] = @namespace },
+    };
+}

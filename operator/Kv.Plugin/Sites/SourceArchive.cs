@@ -1,0 +1,135 @@
+using System.Text.Json.Nodes;
+using Kv.Plugin.Clusters;
+using Kv.Plugin.Kube;
+
+namespace Kv.Plugin.Sites;
+
+/// <summary>The archive of an old source, and how a pod reaches it. It follows the operator's <c>StoreAccess</c> and
+/// <c>SnapshotStorage</c>, with which a test compares it.</summary>
+internal sealed record SourceArchive(JsonNode Destination, string Namespace, string Cluster, string IdentitySecret)
+{
+    private const string MountPath = "/snapshots";
+    private const string AzureIdentityLabel = "azure.workload.identity/use";
+
+    /// <summary>Those of the archiver's flags that do not depend on its store or its cluster.</summary>
+    private static readonly string[] KeptFlags = ["--scratch", "--message-file"];
+
+    /// <summary>The beginnings of the variables that a store or a workload identity gives a pod.</summary>
+    private static readonly string[] StorePrefixes = ["AWS_", "S3_", "GOOGLE_", "GCS_", "AZURE_"];
+
+    /// <summary>Null for the namespace's default.</summary>
+    public string? ServiceAccount { get; private init; }
+
+    public string Url => Kind switch
+    {
+        "s3" => $"s3://{Store.Text("bucket")}/{KeyBelow("prefix", $"{Namespace}/")}",
+        "gcs" => $"gs://{Store.Text("bucket")}/{KeyBelow("prefix", $"{Namespace}/")}",
+        "azure" => $"azblob://{Store.Text("container")}/{KeyBelow("prefix", $"{Namespace}/")}",
+        _ => $"file://{MountPath}/{KeyBelow("path", "")}",
+    };
+
+    private string Kind => SiteBucket.KindOf(Destination);
+
+    private JsonNode? Store => SiteBucket.StoreOf(Destination);
+
+    /// <summary>The archive that a promoted cluster has followed.</summary>
+    public static SourceArchive FollowedBy(ClusterView promoted)
+    {
+        JsonNode standby = promoted.Spec.At("standby")!;
+        return new SourceArchive(
+            standby["destination"]!,
+            standby["namespace"]?.Text() ?? promoted.Namespace,
+            standby["cluster"]?.Text() ?? promoted.Name,
+            standby["identitySecret"]?.Text() ?? $"{promoted.Name}-backup-identity")
+        {
+            ServiceAccount = AccountOf(promoted, standby),
+        };
+    }
+
+    public static SourceArchive WrittenBy(ClusterView source) =>
+        new(source.ArchiveDestination!, source.Namespace, source.Name, source.IdentitySecret)
+        {
+            ServiceAccount = AccountOf(source, source.Spec.At("archive")),
+        };
+
+    /// <summary>Turns an archiver's pod into one that names this archive, and no cluster.</summary>
+    public void ApplyTo(JsonNode pod, JsonNode container)
+    {
+        IEnumerable<string> kept =
+            container.Items("args").Select(each => each.Text()).Where(flag => KeptFlags.Contains(flag.Split('=')[0]));
+        string[] arguments = ["archive", "run", $"--to={Url}", .. kept, .. Flags()];
+        container["args"] = new JsonArray([.. arguments.Select(each => (JsonNode)each)]);
+        container["env"] = JsonPaths.CopyOf(container.Items("env").Where(IsOfNoStore).Concat(Variables()));
+
+        JsonNode spec = pod["spec"]!;
+        spec.RemoveAt("serviceAccount");
+        spec["serviceAccountName"] = ServiceAccount;
+        if (Kind == "azure" && Store?["credentialsSecret"] is null)
+            pod.At("metadata.labels")![AzureIdentityLabel] = "true";
+        MountClaim(spec, container);
+    }
+
+    private static string? AccountOf(ClusterView cluster, JsonNode? part) =>
+        (part.At("serviceAccountName") ?? cluster.Spec.At("snapshots.serviceAccountName") ??
+            cluster.Spec.At("scheduling.serviceAccountName"))?.Text();
+
+    private static bool IsOfNoStore(JsonNode variable) =>
+        !StorePrefixes.Any(prefix => variable.Text("name").StartsWith(prefix, StringComparison.Ordinal));
+
+    private string KeyBelow(string field, string scope)
+    {
+        string key = $"{Store.Text(field).Trim('/')}/{scope}{Cluster}.archive/".TrimStart('/');
+        return string.Concat(key.Select(each => "%#?\\$".Contains(each) ? Uri.HexEscape(each) : $"{each}"));
+    }
+
+    // Kubernetes expands $(NAME) in arguments.
+    private IEnumerable<string> Flags()
+    {
+        string[] fields = ["account", "endpoint", "region"];
+        foreach (string field in fields.Where(each => Store?[each] is not null))
+            yield return $"--{Kind}-{field}={Store.Text(field).Replace("$", "$$", StringComparison.Ordinal)}";
+        if (Store.Text("addressing") is { Length: > 0 } style)
+            yield return $"--s3-addressing={(style == "Path" ? "path" : "virtual-host")}";
+    }
+
+    private IEnumerable<JsonNode> Variables()
+    {
+        string secret = Store.Text("credentialsSecret");
+        (string Name, string Key)[] variables = Kind switch
+        {
+            _ when secret == "" => [],
+            "s3" =>
+            [
+                ("AWS_ACCESS_KEY_ID", "accessKeyId"), ("AWS_SECRET_ACCESS_KEY", "secretAccessKey"),
+                ("AWS_SESSION_TOKEN", "sessionToken"), ("S3_CA_PEM", "ca.crt"),
+            ],
+            "gcs" => [("GOOGLE_CREDENTIALS_JSON", "credentials.json"), ("GCS_CA_PEM", "ca.crt")],
+            _ =>
+            [
+                ("AZURE_STORAGE_KEY", "accountKey"), ("AZURE_STORAGE_SAS_TOKEN", "sasToken"),
+                ("AZURE_CA_PEM", "ca.crt"),
+            ],
+        };
+        return variables.Select(each => SecretVariable.Of(each.Name, secret, each.Key));
+    }
+
+    private void MountClaim(JsonNode spec, JsonNode container)
+    {
+        string claim = Store.Text("claimName");
+        if (spec.Items("volumes").Any(each => claim != "" && each.Text("persistentVolumeClaim.claimName") == claim))
+            return;
+
+        // The archiver's own claim is not needed, and so neither is its node.
+        spec.RemoveAt("nodeName");
+        List<JsonNode> mounts = [.. container.Items("volumeMounts").Where(each => each.Text("mountPath") != MountPath)];
+        if (claim != "")
+        {
+            JsonObject volume = JsonPaths.Nest("persistentVolumeClaim.claimName", claim);
+            volume["name"] = "source-archive";
+            spec["volumes"] = JsonPaths.CopyOf([.. spec.Items("volumes"), volume]);
+            mounts.Add(new JsonObject { ["name"] = "source-archive", ["mountPath"] = MountPath, ["readOnly"] = true });
+        }
+
+        container["volumeMounts"] = JsonPaths.CopyOf(mounts);
+    }
+}

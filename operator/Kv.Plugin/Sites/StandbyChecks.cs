@@ -1,0 +1,89 @@
+using System.Text.Json.Nodes;
+using Kv.Plugin.Clusters;
+using Kv.Plugin.Kube;
+
+namespace Kv.Plugin.Sites;
+
+internal enum TargetKind
+{
+    /// <summary>The second site has no KvCluster of that name.</summary>
+    NewSite,
+
+    /// <summary>It has a standby, perhaps from an interrupted run.</summary>
+    Standby,
+
+    /// <summary>It has a cluster with data, whose volumes are to be set aside.</summary>
+    OldSource,
+}
+
+/// <summary>Decides whether one cluster may become the standby of another. Each refusal says what to do instead.
+/// </summary>
+internal static class StandbyChecks
+{
+    public static void RequireSource(ClusterView source)
+    {
+        if (source.Id == "" || source.IsOutOfService || source.IsAsleep)
+        {
+            throw new PluginException(
+                $"{source.Arguments} takes no writes, or has been replaced. Name the cluster that serves first, and " +
+                "the standby with --to-context, --to-namespace or --to-cluster");
+        }
+
+        if (source.ArchiveDestination is null)
+            throw new PluginException($"{source.Arguments} has no archive for a standby to follow. Set spec.archive");
+    }
+
+    /// <param name="restores">The KvRestores in the source's namespace.</param>
+    public static TargetKind Classify(ClusterView source, ClusterView target, JsonNode[] restores)
+    {
+        if (target.Json.Text("metadata.uid") == source.Json.Text("metadata.uid"))
+            throw new PluginException("name the standby with --to-context, --to-namespace or --to-cluster");
+        if (target.Spec.IsTrue("paused"))
+            throw new PluginException($"{target.Arguments} is paused. Set spec.paused to false");
+        if (target.Status.At("recovery") is not null)
+            throw new PluginException($"{target.Arguments} is being promoted or restored. Wait until that has ended");
+        if (target.Id == "")
+        {
+            RequireStandbyOf(source, target);
+            return TargetKind.Standby;
+        }
+
+        if (target.Status.Text("standby.sourceId") == source.Id)
+        {
+            throw new PluginException(
+                $"{target.Arguments} has replaced {source.Arguments}, so it is the one to follow. Run " +
+                SiteHints.Command("standby", target, source));
+        }
+
+        bool hasStopped = target.IsReplaced || target.Spec.IsTrue("hibernated") || HasHandedOver(target, restores);
+        return hasStopped ? TargetKind.OldSource : throw new PluginException(WhyNotStopped(source, target));
+    }
+
+    public static void RequireStandbyOf(ClusterView source, ClusterView target)
+    {
+        if (target.Spec.At("standby") is null)
+            throw new PluginException($"{target.Arguments} exists, and is not a standby. Use another --to-cluster");
+        if (target.Status.Text("standby.sourceId") is { Length: > 0 } followed && followed != source.Id)
+        {
+            throw new PluginException(
+                $"{target.Arguments} has the data of the cluster {followed}, but the source is {source.Id}. Run " +
+                $"kubectl kv status {target.Arguments}, or use another --to-cluster");
+        }
+    }
+
+    private static bool HasHandedOver(ClusterView target, JsonNode[] restores) =>
+        target.IsSealed && restores.Any(each => each.Text("status.phase") == "Done" &&
+            Switchovers.SourceOf(each) == target.Id && Switchovers.SealOf(each) == target.Status.Text("seal.id"));
+
+    private static string WhyNotStopped(ClusterView source, ClusterView target)
+    {
+        if (target.IsSealed)
+            return $"{target.Arguments} is sealed for a switchover. Finish that, or call it off";
+        string stop = $"Stop it with kubectl kv hibernate {target.Arguments}, and run this command again";
+        return source.Status.Text("standby.sourceId") == target.Id
+            ? $"{target.Arguments} still takes writes, because the promoted cluster has not been able to mark it " +
+                $"as replaced. {stop}"
+            : $"{target.Arguments} serves, and has not seen a mark that it was replaced. If it has just returned " +
+                $"after a forced promotion, wait a minute. Otherwise make sure that it is the old source. {stop}";
+    }
+}

@@ -1,0 +1,63 @@
+using System.Text.Json.Nodes;
+using Kv.Plugin.Kube;
+using Kv.Plugin.Screens;
+
+namespace Kv.Plugin.Sites;
+
+/// <summary>Prints the plan of a standby as manifests for Git. Secrets appear only by their names.</summary>
+internal sealed class StandbyManifests(YamlOutput output, StandbyPlan plan)
+{
+    /// <param name="command">The user's command, without --print.</param>
+    public void Print(string command)
+    {
+        output.Comment(plan.Summary);
+        foreach (string warning in plan.Warnings)
+            output.Comment($"Warning: {warning}");
+        PrintSecrets(command);
+        output.Comment();
+        if (plan.Kind == TargetKind.OldSource)
+        {
+            output.Comment("The KvCluster below changes only in these fields. Remove those that are null.");
+            output.Fragment(plan.Patch);
+        }
+
+        if (plan.Spec.IsTrue("hibernated"))
+        {
+            output.Comment("Once its phase is Standby, remove spec.hibernated from Git. If the field stays, run:");
+            output.Verbatim(plan.Target.WakeCommand);
+        }
+
+        output.Comment(
+            "With the chart kv-cluster, the KvCluster's spec is the value spec, and the other objects go into " +
+            "extraObjects.");
+        output.Manifest(plan.Manifest);
+        foreach (JsonObject manifest in plan.Copies.Where(IsPrinted).Select(each => each.Manifest).OfType<JsonObject>())
+            output.Manifest(manifest);
+    }
+
+    // A user that the site has already may be in Git under another name.
+    private static bool IsPrinted(ObjectCopy copy) => !copy.IsSecret && copy.State == CopyState.ToCreate;
+
+    private void PrintSecrets(string command)
+    {
+        ObjectCopy[] listed = [.. plan.Copies.Where(each => !IsPrinted(each))];
+        if (listed.Length == 0)
+            return;
+        output.Comment();
+        output.Comment("The standby also needs these objects, which are not printed:");
+        foreach (ObjectCopy copy in listed)
+            output.Verbatim($"{copy.Title}: {copy.Purpose} ({NoteOn(copy.State)})");
+        if (listed.All(each => each.State is CopyState.Exists or CopyState.Differs))
+            return;
+        output.Comment("Copy the Secrets first, or the operator generates another CA and other passwords:");
+        output.Verbatim($"{command} --secrets-only");
+    }
+
+    private static string NoteOn(CopyState state) => state switch
+    {
+        CopyState.ToCreate => "to be copied",
+        CopyState.Exists => "exists",
+        CopyState.Differs => "exists, but differs from the source's",
+        _ => "not found at either site, or you may not read it",
+    };
+}

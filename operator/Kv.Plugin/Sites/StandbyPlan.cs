@@ -1,0 +1,74 @@
+using System.Text.Json.Nodes;
+using Kv.Plugin.Clusters;
+using Kv.Plugin.Kube;
+
+namespace Kv.Plugin.Sites;
+
+/// <summary>What the user has chosen for a standby.</summary>
+/// <param name="Credentials">The standby's Secret for the source's archive; null to copy the source's.</param>
+internal sealed record StandbyChoices(SiteBucket Bucket, string? StorageClass, string? Credentials);
+
+/// <summary>All that it takes to give a source a standby. Making the plan changes nothing.</summary>
+/// <param name="Target">The second site's KvCluster as it is. At a new site, it has only a name and a namespace.
+/// </param>
+/// <param name="Spec">The spec that the target is to have.</param>
+internal sealed record StandbyPlan(ClusterView Source, ClusterView Target, TargetKind Kind, JsonObject Spec)
+{
+    /// <summary>In the order in which to create them.</summary>
+    public IReadOnlyList<ObjectCopy> Copies { get; private init; } = [];
+
+    public IReadOnlyList<string> Warnings { get; private init; } = [];
+
+    public bool ChangesAnything => Kind != TargetKind.Standby || Target.Spec.IsTrue("hibernated") ||
+        Copies.Any(each => each.State == CopyState.ToCreate);
+
+    public JsonObject Manifest
+    {
+        get
+        {
+            JsonObject manifest = ManifestOf(Target.Name, Target.Namespace);
+            manifest["spec"] = Spec.DeepClone();
+            return manifest;
+        }
+    }
+
+    /// <summary>The changes to a KvCluster that exists, as a merge patch.</summary>
+    public JsonObject Patch => JsonPaths.Nest("spec", JsonPaths.PatchBetween(Target.Spec!.AsObject(), Spec));
+
+    public string Summary => Kind switch
+    {
+        TargetKind.NewSite =>
+            $"{Target.Arguments} will be a new standby of {Source.Arguments}, with the same settings. It follows " +
+            $"the archive in {SiteBucket.Describe(Source.ArchiveDestination)}. The source does not change.",
+        TargetKind.OldSource =>
+            $"{Target.Arguments} will stop being the cluster {Target.Id}, and become a standby of " +
+            $"{Source.Arguments}. Its volumes are set aside, and kept until you delete them. It keeps its own " +
+            "settings, and gets a new volume.",
+        _ => $"{Target.Arguments} is a standby already, and keeps its settings.",
+    };
+
+    public static async Task<StandbyPlan> MakeAsync(
+        ClusterView source, SiteReader sites, string name, StandbyChoices choices)
+    {
+        StandbyChecks.RequireSource(source);
+        JsonNode? found = await sites.To.GetIfExistsAsync($"{ClusterView.Resource}/{name}");
+        var target = new ClusterView(found ?? ManifestOf(name, sites.To.Namespace!), sites.To);
+        JsonNode[] restores = target.IsSealed ? (await sites.From.GetAsync(ClusterView.Restores)).Items("items") : [];
+        TargetKind kind = found is null ? TargetKind.NewSite : StandbyChecks.Classify(source, target, restores);
+        JsonObject spec = kind switch
+        {
+            TargetKind.NewSite => StandbySpecs.OfNewSite(source, target, choices.Bucket, choices.StorageClass),
+            TargetKind.OldSource => StandbySpecs.OfOldSource(source, target),
+            _ => target.Spec!.DeepClone().AsObject(),
+        };
+
+        IReadOnlyList<ObjectCopy> secrets = await new SecretCopies(sites, source, name, spec)
+            .ListAsync(mayRename: kind != TargetKind.Standby, choices.Credentials);
+        UserCopies users = await UserCopies.ListAsync(sites, source.Name, name);
+        var plan = new StandbyPlan(source, target, kind, spec) { Copies = [.. secrets, .. users.Copies] };
+        return plan with { Warnings = [.. StandbyWarnings.Of(plan, choices, users.Surplus)] };
+    }
+
+    private static JsonObject ManifestOf(string name, string @namespace) =>
+        ObjectCopy.ManifestOf("kvoperator.io/v1", "KvCluster", name, @namespace);
+}

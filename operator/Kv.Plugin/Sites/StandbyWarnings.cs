@@ -1,0 +1,80 @@
+using System.Text.Json.Nodes;
+using Kv.Plugin.Clusters;
+using Kv.Plugin.Kube;
+
+namespace Kv.Plugin.Sites;
+
+/// <summary>What a person should know before confirming the plan of a standby.</summary>
+internal static class StandbyWarnings
+{
+    /// <param name="surplusUsers">The KvUsers that only the standby's site has.</param>
+    public static IEnumerable<string> Of(StandbyPlan plan, StandbyChoices choices, IReadOnlyList<string> surplusUsers)
+    {
+        JsonNode? own = ClusterView.ArchiveDestinationIn(plan.Spec);
+        if (SiteBucket.IsSame(own, plan.Source.ArchiveDestination))
+        {
+            yield return $"Both sites keep their backups in {SiteBucket.Describe(own)}. If that is lost with one " +
+                "site, the other has no archive. " +
+                (plan.Kind == TargetKind.NewSite ? "Name another with --bucket." : "Change this site's destinations.");
+        }
+
+        if (surplusUsers.Count > 0)
+        {
+            yield return "The source does not have these users, and a promotion would give them access again. " +
+                $"Delete them with kubectl delete kvuser {string.Join(' ', surplusUsers)} {plan.Target.Scope}";
+        }
+
+        foreach (string warning in plan.Kind == TargetKind.NewSite ? OfNewSite(plan) : OfExisting(plan, choices))
+            yield return warning;
+    }
+
+    private static IEnumerable<string> OfNewSite(StandbyPlan plan)
+    {
+        string[] needed =
+        [
+            .. SpecReferences.Of(plan.Spec)
+                .Where(each => each.Kind is not (SpecReferences.Secret or SpecReferences.ConfigMap))
+                .Select(each => $"{each.Kind} {each.Name}"),
+        ];
+        if (needed.Length > 0)
+            yield return $"These are not copied, and must exist at the new site: {string.Join(", ", needed)}.";
+
+        string[] local = ["clientService.annotations", "scheduling.nodeSelector", "scheduling.affinity"];
+        if (local.Where(path => plan.Spec.At(path) is not null).Select(path => $"spec.{path}").ToArray() is [_, ..] set)
+            yield return $"Check that these settings fit the new site: {string.Join(", ", set)}.";
+        if (plan.Source.Spec.At("preferredLeaderZones") is not null)
+            yield return "spec.preferredLeaderZones is left out, because it names zones of the source's site.";
+
+        bool hasOwnCertificates = plan.Spec.Text("tls.client.issuer") == "Secret" ||
+            plan.Spec.Text("tls.peer.issuer") == "Secret";
+        bool hasOtherHosts = plan.Target.Name != plan.Source.Name || plan.Target.Namespace != plan.Source.Namespace;
+        if (hasOwnCertificates && hasOtherHosts)
+            yield return "The members get other host names here. The certificates in your Secrets must list them.";
+    }
+
+    private static IEnumerable<string> OfExisting(StandbyPlan plan, StandbyChoices choices)
+    {
+        if (plan.Kind == TargetKind.OldSource && (choices.Bucket.IsGiven || choices.StorageClass is not null))
+            yield return "The flags for the bucket and the storage class apply only to a new site, and are ignored.";
+        if (plan.Kind == TargetKind.Standby && choices.Bucket.IsGiven && !HasBucketOf(plan, choices.Bucket))
+            yield return "The standby has other settings for its bucket than the flags. To use those, edit its spec.";
+        if (plan.Kind == TargetKind.OldSource && !WasReplacedBySource(plan))
+        {
+            yield return $"Nothing shows that {plan.Source.Arguments} has replaced this cluster. Make sure that it " +
+                "is the old source, because clients will no longer get its data.";
+        }
+    }
+
+    private static bool HasBucketOf(StandbyPlan plan, SiteBucket bucket)
+    {
+        if (ClusterView.ArchiveDestinationIn(plan.Spec) is not JsonObject present)
+            return false;
+        JsonObject wanted = present.DeepClone().AsObject();
+        bucket.ApplyTo(wanted);
+        return JsonNode.DeepEquals(present, wanted);
+    }
+
+    private static bool WasReplacedBySource(StandbyPlan plan) =>
+        plan.Target.IsReplaced || plan.Target.IsSealed ||
+        plan.Source.Status.Text("standby.sourceId") == plan.Target.Id;
+}

@@ -1,0 +1,91 @@
+using System.Text.Json.Nodes;
+using Kv.Plugin.Clusters;
+using Kv.Plugin.Kube;
+
+namespace Kv.Plugin.Sites;
+
+/// <summary>What a switchover needs to know, whether the plugin carries it out or only prints its manifests.</summary>
+internal static class Switchovers
+{
+    private const int DefaultLeaseWaitSeconds = 300;
+
+    /// <summary>From this release on, a replaced source stops by itself, and leases wait for their clients.</summary>
+    private static readonly Version SelfStopping = new(10, 5);
+
+    public static JsonObject Origin(string mode = "Switchover") => JsonPaths.Nest("standby.mode", mode);
+
+    /// <summary>The ID of the cluster that a KvRestore asks for a seal; empty before it has a plan.</summary>
+    public static string SourceOf(JsonNode? restore) => RequestOf(restore) is [var id, _, _] ? id : "";
+
+    public static string SealOf(JsonNode? restore) => RequestOf(restore) is [_, var seal, _] ? seal : "";
+
+    public static bool IsDecided(JsonNode restore) => !RestorePhases.IsAwaitingConfirmation(restore);
+
+    public static bool IsConfirmed(JsonNode restore) => restore.Text("spec.confirm") == restore.Text("status.plan.id");
+
+    public static bool IsEarlierRelease(ClusterView cluster) =>
+        Version.TryParse(cluster.Status.Text("release"), out Version? release) && release < SelfStopping;
+
+    public static bool IsStopping(ClusterView source) =>
+        source.Status.At("archive.replacedBy") is not null || source.IsAsleep || source.Spec.IsTrue("hibernated");
+
+    /// <summary>The standby's KvRestores in the mode Switchover, the newest first.</summary>
+    public static async Task<JsonNode[]> ListAsync(ClusterChange standby) =>
+    [
+        .. (await standby.Kubectl.GetAsync(ClusterView.Restores)).Items("items")
+            .Where(each => each.Text("spec.cluster") == standby.Name)
+            .Where(each => SealOf(each) != "" || each.Text("spec.from.standby.mode") == "Switchover")
+            .OrderByDescending(each => each.Time("metadata.creationTimestamp")),
+    ];
+
+    /// <summary>Finds the KvRestore whose seal the source has, and throws if there is none.</summary>
+    public static async Task<JsonNode> OfSealAsync(ClusterView from, ClusterChange standby, JsonNode[] all)
+    {
+        string seal = from.Status.Text("seal.id");
+        if (Array.Find(all, each => SourceOf(each) == from.Id && SealOf(each) == seal) is { } found)
+            return found;
+        await RequireUnpromotedAsync(standby);
+        throw new PluginException(from.IsReplaced
+            ? $"a standby has replaced {from.Arguments}. Name the cluster that serves first"
+            : $"{from.Arguments} has the seal {seal}, but {standby.Title} has no KvRestore for it. Check that this " +
+                "is the right standby. Only if no standby was or will be promoted with that seal, lift it with " +
+                $"kubectl annotate --overwrite {Kubectl.ManagerFlag} kvc/{from.Arguments} " +
+                $"kvoperator.io/unseal=force-{seal}");
+    }
+
+    public static async Task RequireUnpromotedAsync(ClusterChange standby)
+    {
+        ClusterView to = await standby.ReadAsync();
+        if (to.Id != "" || to.Status.At("recovery") is not null)
+        {
+            throw new PluginException(
+                "the standby has been promoted since, so the source stays sealed. Hibernate it, unless it has " +
+                "stopped by itself");
+        }
+    }
+
+    public static void RequirePair(ClusterView from, ClusterView to)
+    {
+        if (from.Id == "")
+            throw new PluginException($"{from.Arguments} does not serve. Name the source first, and then the standby");
+        if (to.Status.Text("standby.sourceId") == "" && to.Says("Following", "False"))
+            throw new PluginException($"{to.Arguments} does not follow. {to.Condition("Following").Text("message")}");
+        if (to.Status.Text("standby.sourceId") != from.Id)
+        {
+            throw new PluginException(
+                $"{to.Arguments} is not a standby with data of the cluster {from.Id}. Check --to-context, " +
+                "--to-namespace and --to-cluster");
+        }
+    }
+
+    /// <summary>What to tell the user once the standby takes writes.</summary>
+    public static string MoveNotice(ClusterView promoted)
+    {
+        long seconds = promoted.Spec.Number("standby.leaseWaitSeconds") ?? DefaultLeaseWaitSeconds;
+        return "The standby serves now. Move the clients to it. " + (seconds > 0 && !IsEarlierRelease(promoted)
+            ? $"Each lease waits at least {seconds} seconds for its first renewal there."
+            : "Each lease has only its own TTL for a renewal there.");
+    }
+
+    private static string[] RequestOf(JsonNode? restore) => restore.Text("status.plan.sealRequest").Split('/');
+}

@@ -1,0 +1,90 @@
+using System.Text.Json.Nodes;
+using Kv.Plugin.Clusters;
+using Kv.Plugin.Kube;
+
+namespace Kv.Plugin.Sites;
+
+/// <summary>Lists the KvUsers that a standby needs, and their passwords. The users of two sites are matched by their
+/// names in etcd, because their KvUsers may have other names.</summary>
+/// <param name="Copies">Each password comes before its KvUser, or the operator would generate another.</param>
+/// <param name="Surplus">The standby's KvUsers that the source does not have.</param>
+internal sealed record UserCopies(IReadOnlyList<ObjectCopy> Copies, IReadOnlyList<string> Surplus)
+{
+    private const string Kind = "KvUser";
+
+    public static async Task<UserCopies> ListAsync(SiteReader sites, string source, string standby)
+    {
+        JsonNode[] originals = [.. (await ReadAsync(sites.From)).Where(each => each.Text("spec.cluster") == source)];
+        JsonNode[] inNamespace = await ReadAsync(sites.To);
+        JsonNode[] present = [.. inNamespace.Where(each => each.Text("spec.cluster") == standby)];
+        List<ObjectCopy> copies = [];
+        foreach (JsonNode original in originals)
+        {
+            JsonNode? match = Array.Find(present, each => UsernameOf(each) == UsernameOf(original));
+            bool isTaken = inNamespace.Any(each => each.Name() == original.Name());
+            JsonObject manifest = CopyOf(original, standby, sites.To.Namespace!, isTaken);
+            if (await ComparePasswordAsync(sites, original, match ?? manifest) is { } password)
+                copies.Add(password);
+
+            CopyState state = match is null ? CopyState.ToCreate
+                : JsonNode.DeepEquals(match.At("spec.permissions"), original.At("spec.permissions")) ? CopyState.Exists
+                : CopyState.Differs;
+            string purpose = $"the permissions of {UsernameOf(original)}";
+            copies.Add(new ObjectCopy(Kind, (match ?? manifest).Name(), state, purpose) { Manifest = manifest });
+        }
+
+        return new UserCopies(
+            copies, [.. present.ExceptBy(originals.Select(UsernameOf), UsernameOf).Select(each => each.Name())]);
+    }
+
+    private static async Task<JsonNode[]> ReadAsync(Kubectl site) =>
+    [
+        .. (await site.GetAsync(ClusterView.Users)).Items("items")
+            .Where(each => each.At("metadata.deletionTimestamp") is null),
+    ];
+
+    private static string UsernameOf(JsonNode user) => user.At("spec.username")?.Text() ?? user.Name();
+
+    private static string SecretOf(JsonNode user) => user.At("spec.secret.name")?.Text() ?? user.Name();
+
+    /// <param name="isTaken">Whether the namespace has a KvUser of that name, as when both clusters are in it.</param>
+    private static JsonObject CopyOf(JsonNode original, string standby, string @namespace, bool isTaken)
+    {
+        string prefix = $"{original.Text("spec.cluster")}-";
+        string Rename(string name) => !isTaken ? name
+            : $"{standby}-{(name.StartsWith(prefix, StringComparison.Ordinal) ? name[prefix.Length..] : name)}";
+
+        JsonNode spec = original["spec"]!.DeepClone();
+        spec["cluster"] = standby;
+        if (isTaken)
+            spec["username"] = UsernameOf(original);
+        if (spec.At("secret.name") is { } secret)
+            spec["secret"]!["name"] = Rename(secret.Text());
+        JsonObject manifest = ObjectCopy.ManifestOf("kvoperator.io/v1", Kind, Rename(original.Name()), @namespace);
+        manifest["spec"] = spec;
+        return manifest;
+    }
+
+    /// <returns>Null for a user without a password. The standby's operator issues certificates from the shared CA.
+    /// </returns>
+    private static async Task<ObjectCopy?> ComparePasswordAsync(SiteReader sites, JsonNode original, JsonNode user)
+    {
+        SiteReader ofSecrets = sites.In(original.At("spec.secret.namespaceName")?.Text());
+        if (await ofSecrets.ReadOriginalAsync(SpecReferences.Secret, SecretOf(original)) is not { } secret)
+            return null;
+        JsonObject annotations = SiteReader.OwnAnnotationsOf(secret);
+        if (annotations["kvoperator.io/password-key"]?.Text() is not { } key)
+            return null;
+
+        ObjectCopy copy = await ofSecrets.CompareAsync(
+            SpecReferences.Secret, secret, SecretOf(user), $"the password of {UsernameOf(user)}", key);
+
+        // With the source's values, the operator would take the Secret for a backup tool's copy, and empty it.
+        annotations["kvoperator.io/user"] = $"{sites.To.Namespace}/{user.Name()}";
+        annotations["kvoperator.io/written-in"] = ofSecrets.To.Namespace;
+        JsonNode metadata = copy.Manifest!["metadata"]!;
+        metadata["annotations"] = annotations;
+        metadata["labels"] = new JsonObject { ["app.kubernetes.io/managed-by"] = "kv-operator" };
+        return copy;
+    }
+}

@@ -1,0 +1,146 @@
+using System.Text.Json.Nodes;
+using Kv.Operator.Tests.Programs;
+using Kv.Operator.Tests.Sandbox;
+using Kv.Plugin.Kube;
+using Kv.Sandbox.Client;
+using Kv.Testing;
+using static System.StringComparison;
+using YamlReader = Kv.Sandbox.Json.YamlReader;
+
+namespace Kv.Operator.Tests.Plugin;
+
+/// <summary>Runs <c>kubectl kv standby</c> against an API server. Two namespaces stand for the sites, and the test
+/// writes each status in the operator's place.</summary>
+public sealed class StandbyCommandTests(ApiServerFixture api) : IClassFixture<ApiServerFixture>, IAsyncLifetime
+{
+    private const string Serving = """
+        "clusterId": "e1", "conditions": [{ "type": "ArchiveReady", "status": "True", "reason": "Archiving", TIME }]
+        """;
+
+    private const string Following = """
+        "clusterId": null, "phase": "Standby", "standby": { "sourceId": "e1" }, "conditions": [
+          { "type": "Following", "status": "True", "reason": "Replaying", TIME },
+          { "type": "Promotable", "status": "True", "reason": "Prepared", TIME }]
+        """;
+
+    private readonly TempDirectory _folder = new();
+    private string _east = "";
+    private string _west = "";
+
+    private KubectlPlugin Plugin => new(_folder["kubeconfig"], _east);
+
+    private string[] Command => ["standby", "demo", $"--to-namespace={_west}", "--yes", "--wait-minutes=2"];
+
+    public async ValueTask InitializeAsync()
+    {
+        await api.ClustersDefinedAsync();
+        (_east, _west) = (await api.NamespaceAsync(), await api.NamespaceAsync());
+        Kubeconfig.Write(_folder["kubeconfig"], api.Server.Url, api.Server.AuthorityPem, SharedApiServer.AdminToken);
+        await CreateAsync(_east, ClusterWith("east") + """
+            ---
+            { apiVersion: kvoperator.io/v1, kind: KvUser, metadata: { name: shop }, spec: { cluster: demo } }
+            """ + SecretWith("s3-access", "accessKeyId: east") + SecretWith("demo-backup-identity", "identity: planted")
+            + SecretWith("demo-ca", "tls.key: planted", "kvoperator.io/cluster-uid: u1")
+            + SecretWith("shop", "password: planted, hosts: east", "kvoperator.io/password-key: password"));
+        await CreateAsync(_west, SecretWith("s3-access", "accessKeyId: west"));
+        await SetStatusAsync(_east, Serving);
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        _folder.Dispose();
+        return ValueTask.CompletedTask;
+    }
+
+    [Fact]
+    public async Task A_standby_is_printed_without_secrets_and_then_created_with_them()
+    {
+        string printed = await Plugin.RunAsync([.. Command, "--bucket=west", "--print"]);
+        Assert.DoesNotMatch("planted|cGxhbnRlZA", printed);
+        Assert.Contains("--bucket=west --secrets-only", printed, Ordinal);
+        Assert.Equal(["KvCluster", "KvUser"], YamlReader.Read(printed).Select(each => each.Text("kind")));
+
+        // This is also what an interrupted run leaves.
+        await Plugin.RunAsync([.. Command, "--bucket=west", "--secrets-only"]);
+        await RunUntilFollowingAsync([.. Command, "--bucket=west"], cluster => cluster.At("spec") is not null);
+
+        JsonNode standby = await GetAsync("kvc/demo");
+        Assert.True(JsonNode.DeepEquals(YamlReader.Read(printed)[0]["spec"], standby["spec"]));
+        Assert.Equal("demo-source-credentials", standby.Text("spec.standby.destination.s3.credentialsSecret"));
+        Assert.Equal("d2VzdA==", (await GetAsync("secret/s3-access")).Text("data.accessKeyId"));
+        Assert.Contains("kvoperator.io/cluster-uid", (await GetAsync("secret/demo-ca")).ToJsonString(), Ordinal);
+        JsonNode password = await GetAsync("secret/shop");
+        Assert.Equal("""{"password":"cGxhbnRlZA=="}""", password["data"]!.ToJsonString());
+        Assert.Equal($"{_west}/shop", password.At("metadata.annotations")!["kvoperator.io/user"].Text());
+        Assert.Equal("demo", (await GetAsync("kvuser/shop")).Text("spec.cluster"));
+    }
+
+    [Fact]
+    public async Task An_old_source_becomes_a_standby_in_place_once_it_has_stopped()
+    {
+        await CreateAsync(_west, ClusterWith("west"));
+        await SetStatusAsync(_west, Serving.Replace("e1", "b2", Ordinal));
+        Assert.Contains("kubectl kv hibernate demo", await Plugin.ExpectAsync(1, "", Command), Ordinal);
+
+        await api.Client.MergeAsync(PathIn(_west), JsonPaths.Nest("spec.hibernated", true));
+        await RunUntilFollowingAsync(Command, cluster => cluster.Text("spec.standby.setAside") == "b2");
+
+        JsonNode standby = await GetAsync("kvc/demo");
+        Assert.Null(standby.At("spec.hibernated"));
+        Assert.Equal("west", standby.Text("spec.archive.destination.s3.bucket"));
+        Assert.Equal("east", standby.Text("spec.standby.destination.s3.bucket"));
+        Assert.Contains(standby.Items("metadata.managedFields"), each => each.Text("manager") == "kv-admin");
+    }
+
+    private static string ClusterWith(string bucket) => $$"""
+        apiVersion: kvoperator.io/v1
+        kind: KvCluster
+        metadata: { name: demo }
+        spec:
+          tls: { client: {} }
+          archive:
+            destination:
+              s3: { bucket: {{bucket}}, credentialsSecret: s3-access }
+              encryption: { recipients: [age1{{new string('q', 58)}}] }
+
+        """;
+
+    private static string SecretWith(string name, string data, string annotations = "") => $$"""
+
+        ---
+        apiVersion: v1
+        kind: Secret
+        metadata: { name: {{name}}, annotations: { {{annotations}} } }
+        stringData: { {{data}} }
+        """;
+
+    private static string PathIn(string space) => $"{ObjectPath.Of("kvoperator.io/v1", "kvclusters", space)}/demo";
+
+    private Task<string> CreateAsync(string space, string manifests) =>
+        api.Kubectl.RunWithAsync(manifests, "create", "--namespace", space, "-f", "-");
+
+    private async Task<JsonNode> GetAsync(string entity) => JsonNode.Parse(
+        await api.Kubectl.RunAsync("get", entity, "-n", _west, "-ojson", "--show-managed-fields", "--ignore-not-found")
+            is { Length: > 1 } json ? json : "{}")!;
+
+    // No operator runs here, so the status must also cover the generations that the plugin creates.
+    private async Task SetStatusAsync(string space, string fields)
+    {
+        const string Time = """ "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z" """;
+        string dated = fields.Replace("TIME", Time, Ordinal);
+        await api.Client.MergeAsync(
+            $"{PathIn(space)}/status",
+            JsonNode.Parse($$"""{ "status": { "observedGeneration": 100, {{dated}} } }""")!.AsObject());
+    }
+
+    private async Task RunUntilFollowingAsync(string[] command, Func<JsonNode, bool> isChanged)
+    {
+        Task<string> running = Plugin.RunAsync(command);
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(250));
+        while (!running.IsCompleted && !isChanged(await GetAsync("kvc/demo")))
+            await timer.WaitForNextTickAsync();
+        if (!running.IsCompleted)
+            await SetStatusAsync(_west, Following);
+        Assert.Contains($"kubectl kv switchover demo -n {_east} --to-namespace={_west}", await running, Ordinal);
+    }
+}
