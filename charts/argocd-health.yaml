@@ -6,9 +6,12 @@ data:
       return { status = "Progressing", message = "Waiting for the operator to read the spec." }
     end
     local is = {}
+    local isNot = {}
     for _, condition in ipairs(status.conditions or {}) do
       if condition.status == "True" then
         is[condition.type] = condition
+      elseif condition.status == "False" then
+        isNot[condition.type] = condition
       end
     end
     if is.Paused or (is.Hibernated and not is.Stalled and not is.Degraded) then
@@ -25,7 +28,15 @@ data:
     if status.phase == "Unavailable" then
       return { status = "Degraded", message = status.message }
     end
-    if is.Ready or (status.phase == "Standby" and is.Following) then
+    if status.phase == "Standby" and is.Following then
+      return { status = "Healthy", message = (isNot.Promotable or is.Promotable or status).message }
+    end
+    if status.phase == "Standby" and isNot.Following then
+      local reason = isNot.Following.reason
+      local isPassing = reason == "Starting" or reason == "CatchingUp" or reason == "PodNotRunning"
+      return { status = isPassing and "Progressing" or "Degraded", message = isNot.Following.message }
+    end
+    if is.Ready then
       return { status = "Healthy", message = (is.ForeignBackups or status).message }
     end
     return { status = "Progressing", message = status.message }

@@ -12,11 +12,24 @@ internal static class CommandTable
         "Kv.Operator.Tests/RealNodes/PluginBackupTests.cs",
         "Backups_are_taken_and_restored_and_the_report_of_a_viewer_has_no_data");
 
+    private static readonly Verification TwoSites = Verification.Test(
+        "Kv.Operator.Tests/RealNodes/ProductionSwitchoverTests.cs", "The_pages_lead_there_and_back_and_through_a_loss");
+
     public static IReadOnlyList<(string Begins, Verification Verification)> Lines { get; } =
     [
         ("docs/operate/plugin.md", Verification.Test(
             "Kv.Operator.Tests/RealNodes/PluginRoutineTests.cs",
             "A_cluster_is_restarted_hibernated_and_recovered")),
+        ("helm install demo charts/kv-cluster --kube-context", Verification.Test(
+            "Kv.Operator.Tests/Docs/StandbyChartTests.cs",
+            "The_documented_values_move_the_backups_and_keep_every_safeguard")),
+        ("docs/backup/two-sites/git.md", Verification.Test(
+            "Kv.Operator.Tests/Plugin/StandbyCommandTests.cs",
+            "A_standby_is_printed_without_secrets_and_then_created_with_them")), // and SiteCommandTests
+        ("kubectl kv standby", TwoSites),
+        ("kubectl kv switchover", TwoSites),
+        ("kubectl kv promote", TwoSites),
+        ("kubectl kv lost-writes", TwoSites),
         ("kubectl kv", Verification.Test(
             "Kv.Operator.Tests/Plugin/PluginTests.cs", "Every_documented_command_is_complete")),
         ("docs/start/production.md", Verification.Test(

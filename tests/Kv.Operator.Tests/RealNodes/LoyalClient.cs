@@ -12,9 +12,6 @@ namespace Kv.Operator.Tests.RealNodes;
 /// again after an error and resumes its watch. It never logs in again.</summary>
 internal sealed class LoyalClient(CallInvoker invoker, Metadata token) : IAsyncDisposable
 {
-    private const int Writers = 4;
-
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(20);
     private static readonly ByteString Held = ByteString.CopyFromUtf8("held");
 
     private readonly CancellationTokenSource _stop = new();
@@ -24,6 +21,10 @@ internal sealed class LoyalClient(CallInvoker invoker, Metadata token) : IAsyncD
     private Task _running = Task.CompletedTask;
     private long _seen;
     private int _made;
+
+    public int Writers { get; init; } = 4;
+
+    public TimeSpan Pace { get; init; } = TimeSpan.FromMilliseconds(20);
 
     public int Acknowledged => _acknowledged.Count;
 

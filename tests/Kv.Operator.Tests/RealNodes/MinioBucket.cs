@@ -10,6 +10,7 @@ namespace Kv.Operator.Tests.RealNodes;
 internal sealed class MinioBucket : IAsyncDisposable
 {
     public const string Name = "backups";
+    public const string SecondName = "backups-west";
     public const string Id = "tester";
     public const string Secret = "not-a-secret";
 
@@ -26,6 +27,7 @@ internal sealed class MinioBucket : IAsyncDisposable
         var address = new IPEndPoint(host, TestPorts.Next(host));
         Endpoint = $"http://{address}";
         Directory.CreateDirectory(_folder[$"objects/{Name}"]);
+        Directory.CreateDirectory(_folder[$"objects/{SecondName}"]);
         _server = ServerProcess.Start(
             "env",
             [

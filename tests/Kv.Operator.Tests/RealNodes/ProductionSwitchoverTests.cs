@@ -9,6 +9,7 @@ using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
+using Kv.Operator.Archives;
 using Kv.Operator.Members;
 using Kv.Operator.Tests.Docs;
 using Kv.Operator.Tests.Programs;
@@ -16,57 +17,184 @@ using Kv.Operator.Tests.Scenarios;
 using Kv.Sandbox.ApiServer.Storage;
 using Kv.Sandbox.Processes;
 using Kv.Testing;
+using static System.StringComparison;
 
 namespace Kv.Operator.Tests.RealNodes;
 
-/// <summary>Switches over with the production values and MinIO, under a writer and a real API server.
+/// <summary>Follows the pages of docs/backup/two-sites with the production values and MinIO, under a writer, a watcher,
+/// a lease and a real API server. The clusters east and west of one namespace stand for the sites.
 /// <c>KV_SWITCHOVER_MIB</c> sets the size of the data, which is 64 MiB by default.</summary>
 [OutsideGate("StandbyCommandTests switches over with real members, and SwitchoverStormTests with the operator.")]
 public sealed class ProductionSwitchoverTests(ITestOutputHelper output) : RealNodeTest, IDisposable
 {
     private const string Password = "not-a-secret";
+    private const string Stop = "19";
+    private const string Continue = "18";
 
     private const string ListObjects =
         "api /api/v1/namespaces/default/configmaps | jq -c '[.items[].metadata | .uid, .resourceVersion]'";
 
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(15);
+    private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
 
     private readonly TempDirectory _folder = new();
     private readonly int _storePort = TestPorts.Next(IPAddress.Loopback);
     private readonly int _apiPort = TestPorts.Next(IPAddress.Loopback);
+    private readonly List<(string What, TimeSpan Time)> _limited = [];
 
     [Fact]
-    public async Task Writes_pause_for_under_30_seconds_and_an_API_server_goes_on()
+    public async Task The_pages_lead_there_and_back_and_through_a_loss()
     {
         await using MinioBucket minio = await StartBucketAsync();
-        await using ScenarioCluster east = await CreateSiteAsync("east", minio, isStandby: false);
-        await east.UntilAsync(
-            "be ready", now => ScenarioCluster.IsReady(now) && ScenarioCluster.IsTrue(now, "ArchiveReady"), Patience);
-        await using ScenarioCluster west = await CreateSiteAsync("west", minio, isStandby: true);
-        east.Trust = west.Trust = await SaveLoginAsync();
-        long filled = await FillAsync(east);
-        await using ServerProcess api = await StartApiServerAsync();
-        string objects;
-        await using (Route(east))
-            objects = await RunAsync("create first", "create second", ListObjects);
-        await west.UntilAsync("catch up", now => now.Status.Standby?.Revision >= filled, Patience);
-        Assert.Contains((await west.GetAsync()).Status.Conditions!, each => each.Reason == "MemberUntried");
-        await RunAsync("here create secret generic late");
-        await SwitchoverScenarios.UntilPreparedAsync(west, Patience);
+        await using ScenarioCluster east = await CreateSourceAsync(minio);
+        await using var west = new ScenarioCluster(Site, "west");
+        try
+        {
+            await east.UntilAsync("be ready", ScenarioCluster.IsReady, Patience);
+            east.Trust = west.Trust = await SaveLoginAsync();
+            await FillAsync(east);
+            await GoThereAndBackAsync(east, west);
+            await LoseAsync(east, west);
+        }
+        finally
+        {
+            await RunAsync("""
+                for each in $(here get kvc -o name); do
+                  here patch $each --type merge -p '{"spec":{"deletionProtection":false}}'
+                done
+                """);
+        }
 
-        using var stop = new CancellationTokenSource(Patience);
-        Task<TimeSpan> writing = WriteAsync(east, west, stop.Token);
-        string shown = await new KubectlPlugin(Site.KubeconfigPath, Site.Space)
-            .RunAsync("switchover", "east", "--to-cluster=west", "--yes");
-        output.WriteLine($"Writes paused for {(await writing).TotalSeconds:f1} s.");
-
-        await using (Route(west))
-            Assert.Equal(objects, await RunAsync(ListObjects, "create third"));
-        Assert.DoesNotContain("share no CA", shown, StringComparison.Ordinal);
-        Assert.InRange((await writing).TotalSeconds, 0, 30);
+        // These come last, so that a slow machine still shows every step.
+        Assert.All(_limited, each => Assert.True(each.Time < Minute, $"{each.What} {each.Time.TotalSeconds:f1} s."));
     }
 
     public void Dispose() => _folder.Dispose();
+
+    private async Task GoThereAndBackAsync(ScenarioCluster east, ScenarioCluster west)
+    {
+        var route = new SiteRoute(east);
+        await using var client = new LoyalClient(route, []) { Writers = 1, Pace = TimeSpan.FromMilliseconds(200) };
+        await client.StartAsync();
+        await FollowAsync("create", "standby");
+        await TryLateSecretAsync(west);
+
+        await using (ServerProcess api = await StartApiServerAsync())
+        {
+            string objects;
+            await using (Route(east))
+                objects = await RunAsync("create first", "create second", ListObjects);
+            await SwitchOverAsync("switch-over", route, west);
+            await using (Route(west))
+                Assert.Equal(objects, await RunAsync(ListObjects, "create third"));
+        }
+
+        await MustHaveLostNothingAsync(client);
+        string? uid = (await east.GetAsync()).Uid();
+        await FollowAsync("way-back", "standby");
+        Assert.Equal((uid, 3), ((await east.GetAsync()).Uid(), (await east.GetAsync()).Status.OldVolumes?.Count));
+        await SwitchOverAsync("way-back", route, east);
+        await MustHaveLostNothingAsync(client);
+        await FollowAsync("way-back", "standby", isReversed: true);
+        await MustHaveLostNothingAsync(client);
+    }
+
+    private async Task SwitchOverAsync(string page, SiteRoute route, ScenarioCluster to)
+    {
+        ScenarioCluster from = route.Target;
+        using var stop = new CancellationTokenSource(Patience);
+        Task<TimeSpan> writing = WriteAsync(from, to, stop.Token);
+        Task<string> command = FollowAsync(page, "switchover");
+        await await Task.WhenAny(command, writing);
+        Note($"From {from.Name} to {to.Name}, writes paused for", await writing);
+
+        // The client moves late, as with a DNS name. Its lease of 15 s must wait for it.
+        var held = new RangeRequest { Key = ByteString.CopyFromUtf8("held") };
+        Assert.False(await HappensWithinAsync(TimeSpan.FromSeconds(20), async () =>
+            (await to.AskAsync(calls => new KV.KVClient(calls).RangeAsync(held), Minute)).Count == 0));
+        route.Target = to;
+        Assert.DoesNotContain("share no CA", await command, Ordinal);
+        await SwitchoverScenarios.UntilStoppedAsync(from, Patience);
+    }
+
+    /// <summary>The source's archiver is frozen, so the source neither stores its writes nor sees the mark. That is
+    /// the worst loss, because its members go on taking writes.</summary>
+    private async Task LoseAsync(ScenarioCluster east, ScenarioCluster west)
+    {
+        var lost = new PutRequest { Key = ByteString.CopyFromUtf8("/lost") };
+        await SignalArchiverAsync(east, Stop);
+        try
+        {
+            await east.AskAsync(calls => new KV.KVClient(calls).PutAsync(lost), Minute);
+            await FollowAsync("source-lost", "promote");
+            await west.UntilAsync("mark the source", now => ScenarioCluster.IsTrue(now, "SourceNotified"), Patience);
+        }
+        finally
+        {
+            await SignalArchiverAsync(east, Continue);
+        }
+
+        long returnedAt = Stopwatch.GetTimestamp();
+        await east.UntilAsync("seal itself", now => now.Status.Seal?.Step == SealStep.Sealed, Patience);
+        Note("After its return, the source took writes for at most", Stopwatch.GetElapsedTime(returnedAt));
+        Assert.Null((await SwitchoverScenarios.UntilStoppedAsync(east, Patience)).Spec.Hibernated);
+
+        await west.UntilAsync("be archived", now => ScenarioCluster.IsTrue(now, "ArchiveReady"), Patience);
+        Assert.Matches("plane .* create .* /lost ", await FollowAsync("source-lost", "lost-writes"));
+        await FollowAsync("way-back", "standby");
+    }
+
+    /// <summary>Runs the first command of a page that has this verb.</summary>
+    /// <param name="isReversed">Whether the sites have the other's part.</param>
+    private async Task<string> FollowAsync(string page, string verb, bool isReversed = false)
+    {
+        string command = DocCommand.All.First(each => each.Document == $"docs/backup/two-sites/{page}.md" &&
+            each.Text.StartsWith($"kubectl kv {verb} ", Ordinal)).Text;
+        IEnumerable<string> words = command.Replace("demo --context ", "", Ordinal)
+            .Replace("--to-context", "--to-cluster", Ordinal).Split(' ').Select(word => (word, isReversed) switch
+            {
+                ("east", true) => "west",
+                ("west", true) => "east",
+                _ => word,
+            });
+        string line = $"{string.Join(' ', words)} -n $SPACE{(verb == "lost-writes" ? "" : " --yes")} 2>&1";
+        string shown = await RunAllAsync(line);
+        output.WriteLine($"$ {line}\n{shown}");
+        return shown;
+    }
+
+    private void Note(string what, TimeSpan time)
+    {
+        output.WriteLine($"{what} {time.TotalSeconds:f1} s.");
+        _limited.Add((what, time));
+    }
+
+    private async Task MustHaveLostNothingAsync(LoyalClient client)
+    {
+        int writes = client.Acknowledged + 5;
+        await UntilAsync("the watcher", () => Task.FromResult(client.HasWatched(writes)));
+        await client.MustHaveLostNothingAsync(writes);
+    }
+
+    /// <summary>Only a real kubelet shows that the trial of a member waits for a volume.</summary>
+    private async Task TryLateSecretAsync(ScenarioCluster standby)
+    {
+        await standby.ChangeAsync("""
+            { "pod": { "volumes": [{ "name": "late", "secret": { "secretName": "late" } }],
+              "volumeMounts": [{ "name": "late", "mountPath": "/late" }] } }
+            """);
+        await standby.UntilAsync(
+            "miss the Secret", now => now.Status.Conditions!.Any(each => each.Reason == "MemberUntried"));
+        await RunAsync("here create secret generic late");
+        await SwitchoverScenarios.UntilPreparedAsync(standby, Patience);
+    }
+
+    private async Task SignalArchiverAsync(ScenarioCluster cluster, string signal)
+    {
+        V1Pod pod = (await Site.Client.ListAsync<V1Pod>(Site.Space))
+            .Single(each => each.GetLabel(ArchiverPod.Label) == cluster.Name && each.DeletionTimestamp() is null);
+        await RealCluster.RunAsync("signal", pod.Spec.NodeName!, pod.Status.ContainerStatuses![0].ContainerID!, signal);
+    }
 
     /// <summary>Writes to one key until the standby accepts that, which must have had the last acknowledged write.
     /// </summary>
@@ -96,10 +224,9 @@ public sealed class ProductionSwitchoverTests(ITestOutputHelper output) : RealNo
         }
     }
 
-    private static async Task<long> FillAsync(ScenarioCluster cluster)
+    private static async Task FillAsync(ScenarioCluster cluster)
     {
         int mebibytes = int.Parse(Environment.GetEnvironmentVariable("KV_SWITCHOVER_MIB") ?? "64", provider: null);
-        long revision = 0;
         for (int batch = 0; batch < mebibytes; batch++)
         {
             var txn = new TxnRequest();
@@ -111,52 +238,38 @@ public sealed class ProductionSwitchoverTests(ITestOutputHelper output) : RealNo
                     Value = ByteString.CopyFrom(RandomNumberGenerator.GetBytes(8000)),
                 },
             }));
-            revision = (await cluster.AskAsync(
-                calls => new KV.KVClient(calls).TxnAsync(txn), ScenarioCluster.WaitTimeout)).Header.Revision;
+            await cluster.AskAsync(calls => new KV.KVClient(calls).TxnAsync(txn), ScenarioCluster.WaitTimeout);
         }
-
-        return revision;
     }
 
     private async Task<MinioBucket> StartBucketAsync()
     {
         await RunAsync(
             "age-keygen -o $HOME/identity",
-            "here create secret generic west-backup-identity --from-file=$HOME/identity",
-            $"here {MinioBucket.CreateSecret}");
+            "here create secret generic east-backup-identity --from-file=$HOME/identity",
+            $"here {MinioBucket.CreateSecret}",
+            $"here {MinioBucket.CreateSecret.Replace("s3-access", "s3-west", Ordinal)}",
+            "here label namespace $SPACE pod-security.kubernetes.io/enforce=restricted");
         return await MinioBucket.StartAsync();
     }
 
-    private async Task<ScenarioCluster> CreateSiteAsync(string name, MinioBucket minio, bool isStandby)
+    private async Task<ScenarioCluster> CreateSourceAsync(MinioBucket minio)
     {
         KvClusterSpec spec = KubernetesYaml.Deserialize<V1KvCluster>(
             await File.ReadAllTextAsync(Path.Combine(ChartFiles.Cluster, "values-production.yaml"))).Spec;
         SnapshotDestination bucket = spec.Snapshots!.Destination;
-        (bucket.S3!.Bucket, bucket.S3.Endpoint, spec.DeletionProtection) = (MinioBucket.Name, minio.Endpoint, false);
+        (bucket.S3!.Bucket, bucket.S3.Endpoint) = (MinioBucket.Name, minio.Endpoint);
         bucket.Encryption!.Recipients = [await RunAsync("age-keygen -y $HOME/identity")];
         spec.Resources!.Requests = new Dictionary<string, ResourceQuantity> { ["memory"] = "256Mi" }; // one machine
-        if (isStandby)
-        {
-            spec.Standby = new StandbySpec { Destination = bucket, Cluster = "east" };
-            spec.Pod = KubernetesYaml.Deserialize<PodSpec>(
-                "{ volumes: [{ name: late, secret: { secretName: late } }], " +
-                "volumeMounts: [{ name: late, mountPath: /late }] }");
-            await RunAsync("""
-                here get secret east-ca -o json | jq '.metadata |= { name: "west-ca", annotations,
-                    labels: (.labels | map_values(sub("east"; "west"))) }' | here create -f -
-                """);
-        }
-
         await Site.Client.CreateAsync(
-            new V1KvCluster { Metadata = new() { Name = name, NamespaceProperty = Site.Space }, Spec = spec });
-        await ApplyAsync($$"""
+            new V1KvCluster { Metadata = new() { Name = "east", NamespaceProperty = Site.Space }, Spec = spec });
+        await ApplyAsync("""
             apiVersion: kvoperator.io/v1
             kind: KvUser
-            metadata: { name: {{name}}-plane }
-            spec: { cluster: {{name}}, username: plane, permissions: [{ prefix: /, access: ReadWrite },
-              { key: compact_rev_key, access: ReadWrite }] }
+            metadata: { name: east-plane }
+            spec: { cluster: east, username: plane, permissions: [{ prefix: "", access: ReadWrite }] }
             """);
-        return new ScenarioCluster(Site, name);
+        return new ScenarioCluster(Site, "east");
     }
 
     private async Task<TlsCredentials> SaveLoginAsync()
@@ -192,16 +305,23 @@ public sealed class ProductionSwitchoverTests(ITestOutputHelper output) : RealNo
     }
 
     /// <returns>The last line that the commands print.</returns>
-    private async Task<string> RunAsync(params string[] commands) => (await DocShell.RunAsync(
+    private async Task<string> RunAsync(params string[] commands) =>
+        (await RunAllAsync(commands)).Trim().Split('\n')[^1];
+
+    private Task<string> RunAllAsync(params string[] commands) => DocShell.RunAsync(
         commands.Select(command => (command, command)),
         $$$"""
-        here() { kubectl --namespace {{{Site.Space}}} "$@"; }
+        here() { kubectl --namespace $SPACE "$@"; }
         api() {
           curl -skf --noproxy '*' -m 20 --retry 100 --retry-delay 2 --retry-all-errors \
             -H 'Authorization: Bearer {{{Password}}}' "https://127.0.0.1:{{{_apiPort}}}$1" "${@:2}"
         }
         create() { api /api/v1/namespaces/default/configmaps --json '{"metadata":{"generateName":"'$1'"}}' >&2; }
         """,
-        new Dictionary<string, string> { ["HOME"] = _folder.Path, ["KUBECONFIG"] = Site.KubeconfigPath },
-        Patience)).Trim().Split('\n')[^1];
+        new Dictionary<string, string>(new KubectlPlugin(Site.KubeconfigPath, Site.Space).Variables)
+        {
+            ["HOME"] = _folder.Path,
+            ["SPACE"] = Site.Space,
+        },
+        Patience);
 }
