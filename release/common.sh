@@ -25,7 +25,7 @@ package_charts() { # FOLDER SCRATCH [REGISTRY FLAT]
     [ "${4:-no}" = no ] || sed -i 's|^  repository: kvoperator/|  repository: |' "$copy/kv-operator/values.yaml"
     bash charts/generate.sh "$copy"
     [ -z "$registry" ] || sed -i '/^# The images are not published/d' "$copy/install.yaml"
-    cp "$copy"/{install.yaml,uninstall.yaml,kv-cluster/values-production.yaml} "$out"
+    cp "$copy"/{install.yaml,uninstall.yaml,kv-cluster/values-{production,standby}.yaml} "$out"
     for chart in kv-operator kv-cluster; do helm package "$copy/$chart" --destination "$out" > /dev/null; done
 }
 

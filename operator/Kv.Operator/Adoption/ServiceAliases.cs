@@ -28,7 +28,7 @@ internal sealed class ServiceAliases(IKubernetesClient client)
         if (service.GetAnnotation(Names.HandOverTo) != layout.Name)
         {
             return $"The Service {name} in spec.clientService.aliases already exists. To hand it over, run: " +
-                $"kubectl annotate service {name} {Names.HandOverTo}={layout.Name}";
+                $"kubectl annotate service {name} {Names.HandOverTo}={layout.Name} --field-manager=kv-admin";
         }
 
         if (service.Spec.ClusterIP == "None" && layout.IsAdopting)

@@ -46,7 +46,7 @@ internal sealed class BucketTrials(IKubernetesClient client, TimeProvider clock)
         BackupFolder folder = SourceMark.FolderOf(layout);
         DestinationState state = await DestinationState.ReadAsync(client, folder, token);
 
-        // Nobody prepares a forced promotion, and a bucket's policy can change unseen. So this one is tried daily.
+        // A forced promotion comes without notice, and a bucket's policy can change unseen. So this is tried daily.
         string?[] inputs =
         [
             state.AccessHash, standby.Pod.Uid(), layout.Cluster.Status.Standby?.RestoreUid,
@@ -61,7 +61,7 @@ internal sealed class BucketTrials(IKubernetesClient client, TimeProvider clock)
         if (outcome.Failure is { } failure)
             return $"The source's archive could not be marked: {failure.Message.TrimEnd('.')}. {Cost}";
         if (outcome.Output is null)
-            return "A Job tries whether the source's archive can be marked.";
+            return "A Job tries whether the source's archive can be marked."; // kubectl kv standby waits for it
         if (!SourceMark.Stops(outcome.Output))
             return $"The Secret {StandbyPod.IdentityOf(layout)} has no key with which to sign the mark. {Cost}";
         await PassAsync(record, outcome, token);

@@ -240,7 +240,7 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
             throw new UserProblemException(
                 "NotAllowed",
                 $"The namespace {target} must exist and accept the Secret: " +
-                $"kubectl annotate namespace {target} {Names.SecretsFrom}={layout.Namespace}");
+                $"kubectl annotate namespace {target} {Names.SecretsFrom}={layout.Namespace} --field-manager=kv-admin");
         }
 
         // An owner reference cannot cross namespaces, so a finalizer deletes the Secret.

@@ -41,7 +41,11 @@ internal static class PromoteCommand
         await change.HappensWithinAsync(
             MarkMax, each => each.Condition("SourceNotified").Text("status") is "True" or "False");
         ClusterView promoted = await change.ReadAsync();
-        if (!promoted.Says("SourceNotified"))
+        if (promoted.Says("SourceNotified"))
+        {
+            screen.Line(promoted.Condition("SourceNotified").Text("message")); // It says if the mark only warns.
+        }
+        else
         {
             screen.Line(
                 "The old source's archive is not marked yet. If the old source returns before that, it takes " +

@@ -14,7 +14,8 @@ internal sealed record UserCopies(IReadOnlyList<ObjectCopy> Copies, IReadOnlyLis
 
     public static async Task<UserCopies> ListAsync(SiteReader sites, string source, string standby)
     {
-        JsonNode[] originals = [.. (await ReadAsync(sites.From)).Where(each => each.Text("spec.cluster") == source)];
+        JsonNode[] originals =
+            [.. (await ReadAsync(sites.From)).Where(each => each.Text("spec.cluster") == source && !IsRefused(each))];
         JsonNode[] inNamespace = await ReadAsync(sites.To);
         JsonNode[] present = [.. inNamespace.Where(each => each.Text("spec.cluster") == standby)];
         List<ObjectCopy> copies = [];
@@ -42,6 +43,10 @@ internal sealed record UserCopies(IReadOnlyList<ObjectCopy> Copies, IReadOnlyLis
         .. (await site.GetAsync(ClusterView.Users)).Items("items")
             .Where(each => each.At("metadata.deletionTimestamp") is null),
     ];
+
+    /// <summary>The source has never created such a user, so a copy would make the two sites differ.</summary>
+    private static bool IsRefused(JsonNode user) =>
+        user.At("status.username") is null && user.Text("status.phase") is not ("" or "Pending" or "Ready");
 
     private static string UsernameOf(JsonNode user) => user.At("spec.username")?.Text() ?? user.Name();
 

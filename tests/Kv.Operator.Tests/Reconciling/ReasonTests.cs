@@ -33,7 +33,8 @@ public sealed partial class ReasonTests
         IEnumerable<(string, string)> unknown = (await GivenAsync()).Where(each => !documented.Contains(each) &&
             !(each.Item1 == "Open" && ExposureTests.IsDocumented(each.Item2)) &&
             !(each.Item1 is "ArchiveReady" or "ArchiveVerified" && Rows(each.Item1).Contains(each.Item2)) &&
-            !(each.Item1 is "Following" or "Promotable" && Rows(each.Item1).Contains(each.Item2)) &&
+            !(each.Item1 is "Following" or "Promotable" or "SourceNotified" &&
+                Rows(each.Item1).Contains(each.Item2)) &&
             !(each.Item1 == "Ready" && documented.Contains(("Progressing", each.Item2))));
 
         Assert.Empty(unknown);

@@ -13,7 +13,7 @@ public static class PromotionRules
     {
         bool isProtected = context.Quorum.Healthy >= Math.Min(2, context.Desired.Replicas);
         return IsSealed(context) && isProtected
-            ? new ClusterAction.LiftSeal(SealOf(context), "The promoted cluster takes writes now.")
+            ? new ClusterAction.LiftSeal(SealOf(context), "Lifting the seal of the promotion.")
             : null;
     }
 
