@@ -85,6 +85,11 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
     /// <summary>Whether the cluster is a standby, or is being promoted.</summary>
     public bool IsStandby => IsStandbyCluster(cluster);
 
+    /// <summary>Whether the cluster is sealed by its own promotion. Only the seal of a source is in status.seal.
+    /// </summary>
+    public bool AwaitsSecondMember => cluster.Status?.Seal?.Step is null &&
+        cluster.Status?.Problems?.Any(each => each.Reason == nameof(Obstacle.Sealed)) == true;
+
     public int LeaseWaitSeconds => Spec.Standby?.LeaseWaitSeconds ?? StandbySpec.DefaultLeaseWaitSeconds;
 
     public bool HasClientTls => TlsState.Client.HasCertificates;

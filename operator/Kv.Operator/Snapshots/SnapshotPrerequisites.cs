@@ -39,6 +39,10 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
         if (!hasFormed)
             return new Problem("ClusterNotReady", $"{subject} has no ready member yet.");
 
+        // The Job's login is set only after the seal, and its reads would slow the member that clients wait for.
+        if (layout.AwaitsSecondMember)
+            return new Problem("ClusterNotReady", $"{subject} is being promoted.");
+
         if (SnapshotJob.TlsSecretOf(layout) is { } tls &&
             await MissingAsync(layout.Namespace, tls, MissingTlsKeys, cancellationToken) is { } noTls)
         {

@@ -1,6 +1,7 @@
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Archives;
+using Kv.Operator.Objects;
 using Kv.Operator.Planning;
 using Kv.Testing;
 using static System.StringComparison;
@@ -25,6 +26,8 @@ public sealed class SourceStopTests
         Assert.Equal(RestorePhase.Switching, pair.Restore.Status.Phase);
         Assert.Single(pair.Standby.Members.SealIds);
         Assert.Contains(pair.Standby.Cluster!.Status.Problems!, each => each.Reason == "Sealed");
+        Assert.True(new ClusterLayout(pair.Standby.Cluster, new OperatorDefaults()).AwaitsSecondMember);
+        Assert.False(new ClusterLayout(pair.Source.Cluster!, new OperatorDefaults()).AwaitsSecondMember);
         V1Container promote =
             pair.Standby.Api.All<V1Pod>().Single(pod => pod.Name() == "demo-0").Spec.InitContainers[0];
         Assert.Contains(promote.Env, each => each is { Name: "KV_PROMOTE_LEASE_WAIT", Value: "90s" });
