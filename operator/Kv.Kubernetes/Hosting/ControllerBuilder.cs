@@ -76,11 +76,11 @@ public sealed class ControllerBuilder<TEntity>
             if (change.Old is not null && !ReferenceEquals(change.Old, change.New))
             {
                 foreach (var key in map(change.Old))
-                    controller.OnChange(key, change.IsResync);
+                    controller.OnChange(key, change);
             }
 
             foreach (var key in map(change.New))
-                controller.OnChange(key, change.IsResync);
+                controller.OnChange(key, change);
         });
 
     private static IEnumerable<ObjectKey> OwnersOf<TChild>(TChild child, Informer<TEntity> owners)

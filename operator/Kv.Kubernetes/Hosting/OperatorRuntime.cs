@@ -90,7 +90,7 @@ public sealed class OperatorRuntime
         {
             reconciler.Observe(change);
             if (builder.Filter(change))
-                controller.OnChange(ObjectKey.Of(change.New), change.IsResync);
+                controller.OnChange(ObjectKey.Of(change.New), change);
         });
         builder.Connect(controller, informer);
         _controllers.Add(controller);

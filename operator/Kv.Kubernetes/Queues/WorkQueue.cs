@@ -73,6 +73,21 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
 
     public void Add(TKey key) => Add(key, isRoutine: false);
 
+    /// <summary>Adds the key as urgent, before all others. A key that is being processed gets no such place.
+    /// </summary>
+    public void AddFirst(TKey key)
+    {
+        lock (_lock)
+        {
+            Add(key);
+            if (_dirty[key] is { List: not null } waiting)
+            {
+                _urgent.Remove(waiting);
+                _urgent.AddFirst(waiting);
+            }
+        }
+    }
+
     public void AddRoutine(TKey key) => Add(key, isRoutine: true);
 
     /// <summary>Adds the key after a delay. If it is already scheduled, the earlier time wins.</summary>

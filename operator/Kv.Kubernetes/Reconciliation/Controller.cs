@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using k8s.Models;
+using Kv.Kubernetes.Informers;
 using Kv.Kubernetes.Metrics;
 using Kv.Kubernetes.Queues;
 using Microsoft.Extensions.Logging;
@@ -53,10 +54,17 @@ public sealed class Controller<TEntity> : IController, IDisposable
 
     /// <summary>Enqueues a changed object. Changes are ignored until the workers start: startup enqueues all objects
     /// anyway, and a standby replica would accumulate keys without limit.</summary>
-    internal void OnChange(ObjectKey key, bool isResync)
+    internal void OnChange<TChanged>(ObjectKey key, EntityChange<TChanged> change)
+        where TChanged : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
-        if (_hasBegun)
-            Add(key, isUrgent: !isResync);
+        if (!_hasBegun)
+            return;
+
+        // A deleted part can be created again at once, while other urgent passes may wait for silent servers.
+        if (change.Type == WatchEventType.Deleted && typeof(TChanged) != typeof(TEntity))
+            _queue.AddFirst(key);
+        else
+            Add(key, isUrgent: !change.IsResync);
     }
 
     /// <summary>Runs until stopped, and returns when all workers have exited.</summary>

@@ -5,8 +5,8 @@ namespace Kv.Operator.Objects;
 /// these times.</summary>
 public sealed class FleetPace(Func<int> countClusters)
 {
-    // Each time is per cluster. With 1,000 clusters they come to 3, 2 and 33 minutes. A poll of three members
-    // with TLS costs about 100 ms of CPU time, so all polls together take half a core.
+    // Each time is per cluster. With 1,000 clusters they come to 3, 2 and 33 minutes. The polls then take
+    // about 0.6 cores, which must leave room for repairs.
     private static readonly TimeSpan PollShare = TimeSpan.FromMilliseconds(180);
     private static readonly TimeSpan ReportShare = TimeSpan.FromMilliseconds(120);
     private static readonly TimeSpan RereadShare = TimeSpan.FromSeconds(2);

@@ -54,6 +54,7 @@ public sealed class FleetTests(ITestOutputHelper output) : IAsyncLifetime
 
         double perSecond = await MeasureRestAsync(running);
 
+        Report("Peak resident memory so far, MiB", running.PeakBytes >> 20);
         Report("Pod created again, s", await RepairAsync(0));
         Report("Archiver created again, s", await RepairAsync(1, ArchiverPod.Label));
         await HangTenthAsync();

@@ -89,6 +89,16 @@ public sealed class WorkQueueTests : IDisposable
     }
 
     [Fact]
+    public async Task A_key_can_be_put_before_the_urgent_ones()
+    {
+        _queue.Add("hung");
+        _queue.AddRoutine("lost a pod");
+        _queue.AddFirst("lost a pod");
+
+        Assert.Equal(["lost a pod", "hung"], [await TakeAsync(), await TakeAsync()]);
+    }
+
+    [Fact]
     public async Task Urgent_keys_cannot_starve_routine_ones()
     {
         _queue.AddRoutine("first");
