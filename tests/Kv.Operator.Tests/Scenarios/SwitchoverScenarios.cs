@@ -62,7 +62,7 @@ public sealed class SwitchoverScenarios(ScenarioFixture site) : IClassFixture<Sc
         await site.Client.CreateAsync(new V1KvUser
         {
             Metadata = new() { Name = "left-shop", NamespaceProperty = site.Space },
-            Spec = { Cluster = "left", Permissions = [new() { Prefix = "/shop/", Access = KeyAccess.Read }] },
+            Spec = new() { Cluster = "left", Permissions = [new() { Prefix = "/shop/", Access = KeyAccess.Read }] },
         });
         string login = await ReadLoginAsync("left-shop");
 
