@@ -35,7 +35,7 @@ command_of() { # page, words
         s#^sudo ##; s#,(m[23]=)?http://127.0.0.[23]:23[0-9]+##g; s#//east:#//127.0.0.2:#; s#//west:#//127.0.0.1:#g
         s#s3://backups/demo#file:///var/backups/kv/archive#; s#/var/backups/kv#$host/backups#; s#/var/lib/kv#$host/lib#g
         s#20260131-120000.db#${snapshot:-}#; s#restored-20260131#restored-${round:-}#
-        s#cdf818194e3a8c32#${cluster:-}#; s#--to-time [^ ]*##"
+        s#cdf818194e3a8c32#${cluster:-}#; s#--to-time [^ ]*##; s# --sealed##"
 }
 
 follow() { # page, words, further flags
