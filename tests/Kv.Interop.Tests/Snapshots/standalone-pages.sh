@@ -82,6 +82,9 @@ snapshots() {
     start 1
     for round in 1 2; do
         put 1 "wanted $round"
+
+        # The page names a snapshot after the present second, and a round can take less.
+        while [ -e "backups/$(date -u +%Y%m%d-%H%M%S).db" ]; do sleep 0.1; done
         snapshot=$(follow backup 'kv-node snapshot take' | grep -o '[-0-9]*\.db')
         put 1 unwanted
         stop "$member"
