@@ -82,7 +82,7 @@ internal sealed class AuthGrpcService(
         await reads.ConfirmAsync();
         Caller caller = authorizer.Identify(context);
         if (caller.UserName != request.Name || caller.UserName.Length == 0)
-            authorizer.RequireRoot(context);
+            authorizer.RequireRootAfterCatchUp(context);
         if (!auth.TryGetUser(request.Name, out User? user))
             throw GrpcErrors.ToException(KvError.UserNotFound);
         return new AuthUserGetResponse { Header = headers.Now(), Roles = { user.Roles } };
@@ -91,7 +91,7 @@ internal sealed class AuthGrpcService(
     public override async Task<AuthUserListResponse> UserList(AuthUserListRequest request, ServerCallContext context)
     {
         await reads.ConfirmAsync();
-        authorizer.RequireRoot(context);
+        authorizer.RequireRootAfterCatchUp(context);
         return new AuthUserListResponse { Header = headers.Now(), Users = { auth.UserNames } };
     }
 
@@ -143,7 +143,7 @@ internal sealed class AuthGrpcService(
         Caller caller = authorizer.Identify(context);
         bool isOwn = auth.TryGetUser(caller.UserName, out User? user) && user.Roles.Contains(request.Role);
         if (!isOwn)
-            authorizer.RequireRoot(context);
+            authorizer.RequireRootAfterCatchUp(context);
         if (!auth.TryGetRole(request.Role, out Role? role))
             throw GrpcErrors.ToException(KvError.RoleNotFound);
 
@@ -158,7 +158,7 @@ internal sealed class AuthGrpcService(
     public override async Task<AuthRoleListResponse> RoleList(AuthRoleListRequest request, ServerCallContext context)
     {
         await reads.ConfirmAsync();
-        authorizer.RequireRoot(context);
+        authorizer.RequireRootAfterCatchUp(context);
         return new AuthRoleListResponse { Header = headers.Now(), Roles = { auth.RoleNames } };
     }
 
@@ -232,6 +232,6 @@ internal sealed class AuthGrpcService(
     private async Task<Caller> RequireRootAsync(ServerCallContext context)
     {
         await reads.ConfirmAsync();
-        return authorizer.RequireRoot(context);
+        return authorizer.RequireRootAfterCatchUp(context);
     }
 }

@@ -86,10 +86,25 @@ internal sealed class LeaseGrpcService(
 
     public override async Task<LeaseLeasesResponse> LeaseLeases(LeaseLeasesRequest request, ServerCallContext context)
     {
-        Caller caller = authorizer.RequireUser(context);
-        await ((GrpcCall)context).ReserveAsync((long)leases.Count * ListedLeaseBytes);
+        var call = (GrpcCall)context;
+        authorizer.RequireUser(call);
+        await call.ReserveAsync((long)leases.Count * ListedLeaseBytes);
+        try
+        {
+            return await ListLeasesAsync(call);
+        }
+        catch (RpcException denied) when (denied.StatusCode == StatusCode.PermissionDenied)
+        {
+            await authorizer.TryCatchUpAsync(); // another member may just have granted the right
+            return await ListLeasesAsync(call);
+        }
+    }
+
+    private async Task<LeaseLeasesResponse> ListLeasesAsync(GrpcCall call)
+    {
+        Caller caller = authorizer.RequireUser(call);
         return leases.Count > RequestCost.QuickKeysMax
-            ? await LongReadLane.Shared.RunAsync(() => ListLeases(caller), (GrpcCall)context)
+            ? await LongReadLane.Shared.RunAsync(() => ListLeases(caller), call)
             : ListLeases(caller);
     }
 

@@ -31,14 +31,14 @@ internal sealed class LogFeedGrpcService(
     /// <inheritdoc cref="FeedFacts.QuotaBytes"/>
     public required long QuotaBytes { get; init; }
 
-    public override Task<HoldResponse> Hold(HoldRequest request, ServerCallContext context)
+    public override async Task<HoldResponse> Hold(HoldRequest request, ServerCallContext context)
     {
-        authorizer.RequireRoot(context);
+        await authorizer.RequireRootAsync(context);
         if (request.BytesMax is <= 0 or > LogHolds.BytesMax)
             throw new RpcException(new Status(StatusCode.InvalidArgument, "bytes_max must be between 1 and 1 TiB"));
         member.Holds.Renew(request.Holder, request.Index, request.BytesMax, time.GetUtcNow());
         _held.TrySetResult();
-        return Task.FromResult(new HoldResponse
+        return new HoldResponse
         {
             ClusterId = member.ClusterId,
             MemberId = member.MemberId,
@@ -50,13 +50,13 @@ internal sealed class LogFeedGrpcService(
             MemberIds = { member.Store.Members.Members.Select(each => each.Id) },
             Marks = { request.WantsMarks ? _marks.All() : [] },
             UnixMilliseconds = time.GetUtcNow().ToUnixTimeMilliseconds(),
-        });
+        };
     }
 
     public override async Task Follow(
         FollowRequest request, IServerStreamWriter<LogBatch> responseStream, ServerCallContext context)
     {
-        authorizer.RequireRoot(context);
+        await authorizer.RequireRootAsync(context);
         if (request.ClusterId != member.ClusterId || request.Index == 0)
         {
             throw new RpcException(new Status(

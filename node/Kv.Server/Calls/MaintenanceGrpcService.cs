@@ -63,7 +63,7 @@ internal sealed class MaintenanceGrpcService(
 
     public override async Task<DefragmentResponse> Defragment(DefragmentRequest request, ServerCallContext context)
     {
-        authorizer.RequireRoot(context);
+        await authorizer.RequireRootAsync(context);
         using OneAtATime.Exit exit = await _defragmentations.EnterAsync(context.CancellationToken);
         await maintenance.ShrinkAsync(context.CancellationToken);
         return new DefragmentResponse();
@@ -71,7 +71,7 @@ internal sealed class MaintenanceGrpcService(
 
     public override async Task<HashResponse> Hash(HashRequest request, ServerCallContext context)
     {
-        authorizer.RequireRoot(context);
+        await authorizer.RequireRootAsync(context);
         using OneAtATime.Exit exit = await _hashes.EnterAsync(context.CancellationToken);
         uint hash = await maintenance.HashAsync(context.CancellationToken);
         return new HashResponse { Hash = hash, Header = headers.Now() };
@@ -79,7 +79,7 @@ internal sealed class MaintenanceGrpcService(
 
     public override async Task<HashKVResponse> HashKV(HashKVRequest request, ServerCallContext context)
     {
-        authorizer.RequireRoot(context);
+        await authorizer.RequireRootAsync(context);
         bool skipsFile = context.RequestHeaders.GetValue(HashHeaders.SkipFileCheck) == "true";
         HashSource source = skipsFile ? HashSource.Memory : HashSource.File;
         OneAtATime queue = skipsFile ? _hashesFromMemory : _hashes;
@@ -100,7 +100,7 @@ internal sealed class MaintenanceGrpcService(
         SnapshotRequest request, IServerStreamWriter<SnapshotResponse> responseStream, ServerCallContext context)
     {
         CallLogin login = authorizer.LoginOf(context);
-        authorizer.RequireRoot(context);
+        await authorizer.RequireRootAsync(context);
         await ((GrpcCall)context).ReserveAsync(2 * SnapshotPieceBytes);
         using SnapshotReader read = await maintenance.BeginSnapshotAsync();
         using var sum = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
@@ -108,7 +108,7 @@ internal sealed class MaintenanceGrpcService(
         byte[] piece = new byte[SnapshotPieceBytes];
         for (long offset = 0; offset < read.Bytes;)
         {
-            GrpcErrors.ThrowIfRefused(authorizer.CheckRoot(login));
+            await authorizer.RequireRootAsync(login);
             int length = read.Read(offset, piece.AsSpan(0, (int)Math.Min(piece.Length, read.Bytes - offset)));
             sum.AppendData(piece, 0, length);
             offset += length;
@@ -121,7 +121,7 @@ internal sealed class MaintenanceGrpcService(
 
     public override async Task<MoveLeaderResponse> MoveLeader(MoveLeaderRequest request, ServerCallContext context)
     {
-        authorizer.RequireRoot(context);
+        await authorizer.RequireRootAsync(context);
         if (!leadership.View.IsLeader)
             throw GrpcErrors.ToException(KvError.NotLeader);
         if (store.Members.Find(request.TargetID) is not { IsLearner: false })

@@ -12,14 +12,15 @@ internal sealed class MemberStateGrpcService(MemberDescriber member, LeaderRank 
 {
     public override Task<MemberDescription> Describe(DescribeRequest request, ServerCallContext context)
     {
-        Caller caller = authorizer.RequireUser(context);
+        Caller caller = authorizer.RequireUserWithoutQuorum(context);
         return Task.FromResult(member.Describe(authorizer.IsRoot(caller)));
     }
 
-    public override Task<SetPreferredResponse> SetPreferred(SetPreferredRequest request, ServerCallContext context)
+    public override async Task<SetPreferredResponse> SetPreferred(
+        SetPreferredRequest request, ServerCallContext context)
     {
-        authorizer.RequireRoot(context);
+        await authorizer.RequireRootAsync(context);
         rank.IsPreferred = request.IsPreferred;
-        return Task.FromResult(new SetPreferredResponse());
+        return new SetPreferredResponse();
     }
 }

@@ -97,7 +97,7 @@ internal sealed class PeerMember(
     {
         try
         {
-            Services.Authorizer.RequireRoot(token);
+            await Services.Authorizer.RequireRootAsync(token);
         }
         catch (RpcException refused)
         {

@@ -13,12 +13,11 @@ internal sealed class StoreUsageGrpcService(MvccStore store, MemberUsage usage, 
 {
     private const int RowsMax = 1000;
 
-    public override Task<PrefixesResponse> Prefixes(PrefixesRequest request, ServerCallContext context)
+    public override async Task<PrefixesResponse> Prefixes(PrefixesRequest request, ServerCallContext context)
     {
-        Caller caller = authorizer.Identify(context);
         byte[] root = request.Prefix.ToByteArray();
-        GrpcErrors.ThrowIfRefused(authorizer.CheckRead(
-            caller, root.Length > 0 ? root : [0], PrefixRule.EndOf(root) is { Length: > 0 } end ? end : [0]));
+        Caller caller = await authorizer.RequireReadAsync(
+            context, root.Length > 0 ? root : [0], PrefixRule.EndOf(root) is { Length: > 0 } end ? end : [0]);
         if (request is not { Depth: >= 0 and <= PrefixRule.DepthMax, Limit: >= 0 and <= RowsMax }
             || request.Separator is not ("" or [< '\x80']) || root.Length > PrefixRule.PrefixBytesMax)
         {
@@ -33,12 +32,13 @@ internal sealed class StoreUsageGrpcService(MvccStore store, MemberUsage usage, 
             request.Separator is [var given] ? (byte)given : (byte)'/');
         int rowsMax = request.Limit > 0 ? request.Limit : MemberUsage.PrefixesMax;
         bool isRoot = authorizer.IsRoot(caller);
-        return LongReadLane.Shared.RunAsync(() => Report(root, rule, rowsMax, isRoot), this, context.CancellationToken);
+        return await LongReadLane.Shared.RunAsync(
+            () => Report(root, rule, rowsMax, isRoot), this, context.CancellationToken);
     }
 
     public override async Task<SetQuotasResponse> SetQuotas(SetQuotasRequest request, ServerCallContext context)
     {
-        authorizer.RequireRoot(context);
+        await authorizer.RequireRootAsync(context);
         if (usage.File.IsUserFile)
             throw Refusal(StatusCode.FailedPrecondition, "this member takes its quotas from --prefix-quotas-file");
         try

@@ -102,6 +102,8 @@ internal sealed class WatchSession : IWatchRights
 
     public KvError Check(WatchRange range) => _authorizer.CheckRead(_login, range.Key, range.RangeEnd);
 
+    public void CatchUp(Action then) => _ = CatchUpAsync(then);
+
     public string Describe(KvError denial) =>
         $"rpc error: code = {GrpcErrors.ToStatus(denial).StatusCode} desc = {KvErrorTable.Text(denial)}";
 
@@ -189,8 +191,7 @@ internal sealed class WatchSession : IWatchRights
         {
             case WatchRequest.RequestUnionOneofCase.CreateRequest:
                 var create = WatchCreate.From(request.CreateRequest);
-                await CatchUpIfDeniedAsync(create.Range, cancellationToken);
-                _stream.Create(create, _authorizer.IsAuthDisabled && Audit is null ? null : ReasonToRefuse);
+                _stream.Create(create, await FindRefusalAsync(create.Range, cancellationToken));
                 break;
             case WatchRequest.RequestUnionOneofCase.CancelRequest:
                 _stream.Cancel(request.CancelRequest.WatchId);
@@ -203,18 +204,25 @@ internal sealed class WatchSession : IWatchRights
         }
     }
 
-    private async ValueTask CatchUpIfDeniedAsync(WatchRange range, CancellationToken cancellationToken)
+    private async Task CatchUpAsync(Action then)
     {
-        try
+        await Task.Yield(); // the hub's thread must not wait for room in the replica's inbox
+        await _authorizer.TryCatchUpAsync();
+        then();
+    }
+
+    private async ValueTask<string?> FindRefusalAsync(WatchRange range, CancellationToken cancellationToken)
+    {
+        KvError error = CheckNew(range);
+        if (Authorizer.IsDenial(error))
         {
-            await _authorizer.CatchUpIfDeniedAsync(CheckNew(range));
-        }
-        catch (RpcException)
-        {
-            // Without a quorum, this member's own state decides. The stream's other watchers must not fail.
+            await _authorizer.TryCatchUpAsync();
+            error = CheckNew(range);
         }
 
         cancellationToken.ThrowIfCancellationRequested();
+        Audit?.OnWatch(_context, new KeyRange(range.Key, range.RangeEnd), GrpcErrors.ToStatus(error));
+        return error == KvError.None ? null : Describe(error);
     }
 
     // Checks the range that will actually be watched, not the range as written in the request. Permission for one key
@@ -228,12 +236,5 @@ internal sealed class WatchSession : IWatchRights
         // A change of users between those two steps must not refuse a caller whose token is still current.
         bool isOvertaken = error == KvError.AuthOldRevision && _authorizer.Identify(_context, out _) == KvError.None;
         return isOvertaken ? Check(range) : error;
-    }
-
-    private string? ReasonToRefuse(WatchRange range)
-    {
-        KvError error = CheckNew(range);
-        Audit?.OnWatch(_context, new KeyRange(range.Key, range.RangeEnd), GrpcErrors.ToStatus(error));
-        return error == KvError.None ? null : Describe(error);
     }
 }

@@ -97,7 +97,12 @@ internal sealed class NodeServices : IDisposable
             Memory = Budget,
         };
         Arrival = new TokenApplyWaiter(
-            store.Auth, logins.Tokens, replicated.View, TimeProvider.System, configuration.Timing.RequestTimeout);
+            store.Auth,
+            logins.Tokens,
+            replicated.View,
+            _authorizer,
+            TimeProvider.System,
+            configuration.Timing.RequestTimeout);
         RequireLeaderStreams =
             new RequireLeaderStreams(replicated.View, TimerLane.Shared, configuration.Timing.Election);
         Leadership = new Leadership(

@@ -25,6 +25,8 @@ internal sealed class Authorizer(
     private const string AuthorizationHeader = "authorization";
     private const string BearerPrefix = "Bearer ";
 
+    private const int CatchUpAttemptsMax = 3;
+
     // A caller with this auth revision never becomes stale. It must not reach the log.
     private const ulong AnyRevision = ulong.MaxValue;
 
@@ -87,20 +89,36 @@ internal sealed class Authorizer(
         return isKnown && (TokenOf(context) is not null || IsRoot(caller)) ? LoginCheck.Valid : LoginCheck.Due;
     }
 
-    /// <summary>Throws unless the caller has the root role or auth is disabled.</summary>
-    public Caller RequireRoot(ServerCallContext context)
+    /// <summary>Throws unless the caller has the root role or auth is disabled. It honors a role that was just granted
+    /// through another member.</summary>
+    public async ValueTask<Caller> RequireRootAsync(ServerCallContext context)
+    {
+        await CatchUpIfDeniedAsync(auth.CheckRoot(Identify(context).UserName));
+        return RequireRootAfterCatchUp(context);
+    }
+
+    /// <summary>The same, for a call that has already waited for a read index.</summary>
+    public Caller RequireRootAfterCatchUp(ServerCallContext context)
     {
         Caller caller = Identify(context);
         GrpcErrors.ThrowIfRefused(auth.CheckRoot(caller.UserName));
         return caller;
     }
 
-    /// <summary>Like <see cref="RequireRoot(ServerCallContext)"/>, for a write: it honors a role that was just granted
-    /// through another member.</summary>
-    public async ValueTask<Caller> RequireRootAsync(ServerCallContext context)
+    /// <summary>Throws unless the user of a long call is still root.</summary>
+    public async ValueTask RequireRootAsync(CallLogin login)
     {
-        await CatchUpIfDeniedAsync(auth.CheckRoot(Identify(context).UserName));
-        return RequireRoot(context);
+        await CatchUpIfDeniedAsync(CheckRoot(login));
+        GrpcErrors.ThrowIfRefused(CheckRoot(login));
+    }
+
+    /// <summary>Throws unless the caller may read the range.</summary>
+    public async ValueTask<Caller> RequireReadAsync(ServerCallContext context, byte[] key, byte[] rangeEnd)
+    {
+        await CatchUpIfDeniedAsync(CheckRead(Identify(context), key, rangeEnd));
+        Caller caller = Identify(context);
+        GrpcErrors.ThrowIfRefused(CheckRead(caller, key, rangeEnd));
+        return caller;
     }
 
     /// <summary>Throws unless the caller may revoke the lease.</summary>
@@ -114,17 +132,40 @@ internal sealed class Authorizer(
 
     /// <summary>If a check has failed for want of a right, waits for the entries that may grant it. The check must
     /// then be repeated. Throws if the cluster has no quorum.</summary>
-    public ValueTask CatchUpIfDeniedAsync(KvError error) =>
-        error is KvError.PermissionDenied or KvError.UserNotFound ? catchUp() : ValueTask.CompletedTask;
+    public ValueTask CatchUpIfDeniedAsync(KvError error) => IsDenial(error) ? catchUp() : ValueTask.CompletedTask;
 
-    /// <summary>Requires the root role for a token forwarded by another member. The token is empty if the client sent
-    /// none.</summary>
-    public void RequireRoot(string token)
+    /// <summary>Whether a check has failed for want of a right, which an entry that is yet to be applied may grant.
+    /// </summary>
+    public static bool IsDenial(KvError error) => error is KvError.PermissionDenied or KvError.UserNotFound;
+
+    /// <summary>Catches up before a check that must not fail for want of a quorum. Without one, this member's own state
+    /// then decides.</summary>
+    public async Task TryCatchUpAsync()
     {
-        Caller caller = default;
-        if (!IsAuthDisabled && token.Length > 0)
-            GrpcErrors.ThrowIfRefused(IdentifyByToken(token, out caller));
-        GrpcErrors.ThrowIfRefused(auth.CheckRoot(caller.UserName));
+        for (int attempt = 0; attempt < CatchUpAttemptsMax; attempt++)
+        {
+            try
+            {
+                await catchUp();
+                return;
+            }
+            catch (RpcException failure)
+            {
+                // A member that has just found its leader is likely to lag, so that is the time to try again.
+                if (failure.Status.Detail != KvErrorTable.Text(KvError.LeaderChanged))
+                    return;
+            }
+        }
+    }
+
+    /// <summary>Requires the root role for a token forwarded by another member, which may have applied more entries.
+    /// The token is empty if the client sent none.</summary>
+    public async ValueTask RequireRootAsync(string token)
+    {
+        if (CheckRoot(token) == KvError.None)
+            return;
+        await catchUp();
+        GrpcErrors.ThrowIfRefused(CheckRoot(token));
     }
 
     /// <summary>Throws if auth is enabled and the caller is not authenticated.</summary>
@@ -133,6 +174,16 @@ internal sealed class Authorizer(
         Caller caller = Identify(context);
         if (!IsAuthDisabled && caller.IsAnonymous)
             throw GrpcErrors.ToException(KvError.UserEmpty);
+        return caller;
+    }
+
+    /// <summary>Like <see cref="RequireUser"/>, but a stale JWT passes while its password is unchanged. This is for a
+    /// call that must work without a quorum, when no login can.</summary>
+    public Caller RequireUserWithoutQuorum(ServerCallContext context)
+    {
+        if (Identify(context, out _) != KvError.AuthOldRevision)
+            return RequireUser(context);
+        GrpcErrors.ThrowIfRefused(Resume(LoginOf(context), AnyRevision, out Caller caller));
         return caller;
     }
 
@@ -215,6 +266,13 @@ internal sealed class Authorizer(
         return call.TryGetHeader(name, out StringValues values) && values.Count > 0 ? values[^1] : null;
     }
 
+    private KvError CheckRoot(string token)
+    {
+        Caller caller = default;
+        KvError error = IsAuthDisabled || token.Length == 0 ? KvError.None : IdentifyByToken(token, out caller);
+        return error == KvError.None ? auth.CheckRoot(caller.UserName) : error;
+    }
+
     private KvError CheckRenewal(CallLogin login, long lease)
     {
         KvError error = Resume(login, AnyRevision, out Caller caller);
@@ -244,6 +302,11 @@ internal sealed class Authorizer(
     {
         ulong revision = auth.Revision; // read first, so that a simple token is never stale
         if (!tokens.TryFind(token, auth, out caller))
+            return KvError.InvalidAuthToken;
+
+        // The call has waited for this member to catch up. So a later revision belongs to another history, such as
+        // the one before a restore, and no change of users here would make that token stale.
+        if (caller.AuthRevision > auth.Revision)
             return KvError.InvalidAuthToken;
         return caller.AuthRevision < revision ? KvError.AuthOldRevision : KvError.None;
     }

@@ -4,11 +4,11 @@ using Kv.Store;
 
 namespace Kv.Server.Tokens;
 
-/// <summary>Delays a call until this member has applied the entry that issued its token, as etcd does. The client may
-/// have obtained the token from a member that is further ahead. If the wait times out or the token is forged, the call
-/// fails with the usual invalid-token error.</summary>
+/// <summary>Delays a call until this member has applied the entry that issued its simple token, or has reached the auth
+/// revision of its JWT. The client may have obtained the token from a member that is further ahead. If the wait times
+/// out or the token is from another history, the call fails with the usual invalid-token error.</summary>
 internal sealed class TokenApplyWaiter(
-    AuthStore auth, IUserTokens tokens, ReplicaView view, TimeProvider time, TimeSpan timeout)
+    AuthStore auth, IUserTokens tokens, ReplicaView view, Authorizer authorizer, TimeProvider time, TimeSpan timeout)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(2);
 
@@ -18,7 +18,10 @@ internal sealed class TokenApplyWaiter(
         if (!auth.IsEnabled || Authorizer.TokenOf(call) is not { } token)
             return null;
         ulong entry = tokens.EntryOf(token);
-        return entry > view.Applied ? UntilAppliedAsync(entry, call.CancellationToken) : null;
+        if (entry > 0)
+            return entry > view.Applied ? UntilAppliedAsync(entry, call.CancellationToken) : null;
+        bool isAhead = tokens.TryFind(token, auth, out Caller caller) && caller.AuthRevision > auth.Revision;
+        return isAhead ? authorizer.TryCatchUpAsync().WaitAsync(call.CancellationToken) : null;
     }
 
     private async Task UntilAppliedAsync(ulong entry, CancellationToken cancellationToken)

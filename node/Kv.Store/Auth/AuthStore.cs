@@ -97,9 +97,9 @@ public sealed class AuthStore
     public object PermissionsOf(string userName) => _view.AccessOf(userName);
 
     /// <summary>Whether the user still has the password that it had at an auth revision. For revisions from before
-    /// this process started, that is unknown, and the result is false.</summary>
+    /// this process started, or not reached yet, that is unknown, and the result is false.</summary>
     public bool HasPasswordOf(string userName, ulong revision) =>
-        _passwordSince.TryGetValue(userName, out ulong since) && since <= revision;
+        _passwordSince.TryGetValue(userName, out ulong since) && since <= revision && revision <= Revision;
 
     public KvError Enable()
     {

@@ -26,6 +26,9 @@ internal abstract record HubRequest
     /// <param name="OnBegun">Called before the first watcher is checked.</param>
     public sealed record CheckRights(Action OnBegun) : HubRequest;
 
+    /// <summary>The member has caught up since these watchers failed a check of their rights.</summary>
+    public sealed record Recheck(WatchStream Stream, List<Watcher> Watchers) : HubRequest;
+
     public sealed record Tick(TimeSpan Now) : HubRequest;
 
     /// <summary>The revisions up to the given one were applied but not published.</summary>

@@ -7,6 +7,10 @@ public interface IWatchRights
     /// <summary>Checks that the caller may read the range now. Runs on the hub's thread.</summary>
     KvError Check(WatchRange range);
 
+    /// <summary>Runs <paramref name="then"/> on any thread, once this member has applied all changes that were
+    /// committed before now, or has failed to. Must not block.</summary>
+    void CatchUp(Action then);
+
     /// <summary>The reason that the client gets with the cancellation of a watcher.</summary>
     string Describe(KvError denial);
 }

@@ -19,6 +19,7 @@ internal sealed class WatchDispatcher
     private readonly ProgressSchedule _schedule;
     private readonly WatcherIndex _live;
     private readonly CatchUp _catchUp;
+    private readonly Suspensions _suspensions;
     private readonly Delivery _delivery;
     private readonly List<WatchStream> _streams = [];
     private readonly List<Watcher> _moved = [];
@@ -34,6 +35,7 @@ internal sealed class WatchDispatcher
         _schedule = new ProgressSchedule(limits, random);
         _live = new WatcherIndex(history, limits);
         _catchUp = new CatchUp(history, limits);
+        _suspensions = new Suspensions(_live, _catchUp, counters);
         _delivery = new Delivery(counters);
         _revision = revision;
     }
@@ -95,7 +97,11 @@ internal sealed class WatchDispatcher
                 break;
             case HubRequest.CheckRights check:
                 check.OnBegun();
-                _streams.ForEach(EndDeniedWatchers);
+                foreach (WatchStream stream in _streams)
+                    _suspensions.Check(stream, stream.State.Watchers.Values, _revision);
+                break;
+            case HubRequest.Recheck recheck:
+                OnRecheck(recheck.Stream, recheck.Watchers);
                 break;
             case HubRequest.Tick tick:
                 OnTick(tick.Now);
@@ -166,7 +172,7 @@ internal sealed class WatchDispatcher
     {
         WatchStream stream = request.Stream;
         WatchCreate create = request.Watcher;
-        if ((request.Refusal ?? FindDenial(stream, create)) is { } refusal)
+        if (request.Refusal is { } refusal)
             Refuse(stream, refusal);
         else if (create.StartRevision < 0)
             Refuse(stream, KvErrorTable.Text(KvError.Compacted));
@@ -182,35 +188,25 @@ internal sealed class WatchDispatcher
             Add(stream, create);
     }
 
-    // The rights may have changed since the caller checked them.
-    private static string? FindDenial(WatchStream stream, WatchCreate create)
+    private void OnRecheck(WatchStream stream, List<Watcher> watchers)
     {
-        KvError denial = stream.Rights?.Check(create.Range) ?? KvError.None;
-        return denial == KvError.None ? null : stream.Rights?.Describe(denial);
+        List<(Watcher Watcher, KvError Denial)> denied = _suspensions.Recheck(stream, watchers, _revision);
+        if (denied.Count > 0 && stream.Rights is { } rights)
+            EndDenied(stream, rights, denied);
+        else
+            SendPendingProgress(stream);
     }
 
     // Go's client hides the reason for a watcher's cancellation, but reports the status of a stream. So the stream
     // itself ends, unless that would hit a watcher that still has its rights.
-    private void EndDeniedWatchers(WatchStream stream)
+    private void EndDenied(WatchStream stream, IWatchRights rights, List<(Watcher Watcher, KvError Denial)> denied)
     {
-        if (stream.Rights is not { } rights)
-            return;
-        List<(Watcher Watcher, KvError Denial)> denied = [];
-        foreach (Watcher watcher in stream.State.Watchers.Values)
-        {
-            KvError denial = rights.Check(watcher.Request.Range);
-            if (denial != KvError.None)
-                denied.Add((watcher, denial));
-        }
-
-        if (denied.Count == 0)
-            return;
         bool areAll = denied.Count == stream.State.Watchers.Count;
         foreach ((Watcher watcher, KvError denial) in denied)
         {
             stream.State.Watchers.Remove(watcher.Id);
             Forget(watcher);
-            long complete = watcher.State == WatcherState.Live ? _revision : watcher.Next - 1;
+            long complete = Math.Min(watcher.Next - 1, _revision);
             if (!areAll)
                 _delivery.DeliverTo(stream, WatchNotice.Denied(watcher.Id, complete, rights.Describe(denial)));
         }
@@ -272,6 +268,9 @@ internal sealed class WatchDispatcher
             state.ListIndex = _streams.Count;
             _streams.Add(stream);
         }
+
+        // The rights may have changed since the caller checked them.
+        _suspensions.Check(stream, [watcher], _revision);
     }
 
     private void OnCancel(WatchStream stream, long watchId)
@@ -324,7 +323,7 @@ internal sealed class WatchDispatcher
 
         _weight -= WeightOf(watcher.Request);
         _counters.AddWatchers(-1);
-        if (watcher.State is WatcherState.Behind or WatcherState.Waiting)
+        if (watcher.State is WatcherState.Behind or WatcherState.Waiting or WatcherState.Suspended)
             _counters.AddSlowWatchers(-1);
         if (watcher.State == WatcherState.Lost)
             watcher.Stream.State.LostCount--;

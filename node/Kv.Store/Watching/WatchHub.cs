@@ -148,7 +148,7 @@ public sealed class WatchHub : IChangeSink
     /// </summary>
     public void Tick(TimeSpan now) => Ask(new HubRequest.Tick(now));
 
-    /// <summary>Ends the watchers that have lost their <see cref="WatchStream.Rights"/>, before any later change is
+    /// <summary>Stops the watchers that have lost their <see cref="WatchStream.Rights"/>, before any later change is
     /// delivered. A check that is still queued will see this change too.</summary>
     public void CheckRights()
     {

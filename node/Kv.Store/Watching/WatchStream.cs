@@ -82,12 +82,12 @@ public sealed class WatchStream
     /// <summary>The stream's watchers and other state. Only the hub's thread changes it.</summary>
     internal StreamState State { get; } = new();
 
-    /// <summary>Requests a new watcher. <paramref name="refuse"/> is called synchronously, and returns the reason to
-    /// reject the range or null to allow it.</summary>
-    public void Create(WatchCreate request, Func<WatchRange, string?>? refuse = null)
+    /// <summary>Requests a new watcher.</summary>
+    /// <param name="refusal">The reason to reject it, which is then sent in order with the other responses.</param>
+    public void Create(WatchCreate request, string? refusal = null)
     {
         Interlocked.Increment(ref _requests);
-        _hub.Ask(new HubRequest.Create(this, request, refuse?.Invoke(request.Range)));
+        _hub.Ask(new HubRequest.Create(this, request, refusal));
         UpdateAccount();
     }
 
@@ -128,6 +128,8 @@ public sealed class WatchStream
         Outbox.Close();
         _hub.Ask(new HubRequest.Close(this));
     }
+
+    internal void Recheck(List<Watcher> watchers) => _hub.Ask(new HubRequest.Recheck(this, watchers));
 
     internal void Wake() => _onReady();
 

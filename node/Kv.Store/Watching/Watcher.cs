@@ -41,6 +41,10 @@ internal enum WatcherState
     /// <summary>Behind, and paused until its stream has room.</summary>
     Waiting,
 
+    /// <summary>Its caller seems to have lost the right to it. It gets no events until the member has caught up, and
+    /// has checked that again.</summary>
+    Suspended,
+
     /// <summary>Its next revision was compacted. The client has been notified, and the watcher stays until it is
     /// cancelled.</summary>
     Lost,

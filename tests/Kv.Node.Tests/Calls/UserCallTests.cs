@@ -188,8 +188,16 @@ public sealed class UserCallTests
     {
         await using CallServer server = await StartAsync();
         var request = new LeaseLeasesRequest();
-        await RefusesAsync(KvError.PermissionDenied, server.Leases.LeaseLeasesAsync(request, CallServer.As("u")));
+        AsyncUnaryCall<LeaseLeasesResponse> denied = server.Leases.LeaseLeasesAsync(request, CallServer.As("u"));
+        (await server.NextRoundAsync()).Finish(ReadOutcome.Confirmed);
+        await RefusesAsync(KvError.PermissionDenied, denied);
         Assert.Equal(2, (await server.Leases.LeaseLeasesAsync(request, CallServer.As("root"))).Leases.Count);
+
+        AsyncUnaryCall<LeaseLeasesResponse> granted = server.Leases.LeaseLeasesAsync(request, CallServer.As("u"));
+        ReadBatch round = await server.NextRoundAsync();
+        server.Must(new() { AuthUserGrantRole = new() { User = "u", Role = "root" } }, "root");
+        round.Finish(ReadOutcome.Confirmed);
+        Assert.Equal(2, (await granted).Leases.Count);
     }
 
     [Fact]

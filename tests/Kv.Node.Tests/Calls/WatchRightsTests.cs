@@ -54,6 +54,62 @@ public sealed class WatchRightsTests
         Assert.Equal(StatusCode.Unavailable, ended.StatusCode);
     }
 
+    /// <summary>Other members acknowledged the revocation and the new grant before the watcher began.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public async Task A_replayed_revocation_that_was_taken_back_costs_no_event(int writes)
+    {
+        await using WatchServer server = await StartAsync();
+        using ClientChannel channel = server.Connect();
+        using WatchCall call = new Watch.WatchClient(channel).Watch(CallServer.As("u"));
+        await CreateAsync(call, "a");
+        var caughtUp = new TaskCompletionSource();
+        server.CaughtUp = caughtUp.Task;
+
+        await RevokeUntilSuspendedAsync(server, "a");
+        for (int write = 0; write < writes; write++)
+            server.Put("a", $"{write}");
+        Allow(server, "a");
+        caughtUp.SetResult();
+        await Eventually.HoldsAsync(() => server.Hub.Counters.SlowWatchers == 0, "the watcher has resumed");
+        server.Put("a", $"{writes}");
+
+        List<string> values = [];
+        while (values.Count <= writes)
+            values.AddRange((await NextAsync(call)).Events.Select(each => each.Kv.Value.ToStringUtf8()));
+        Assert.Equal(Enumerable.Range(0, writes + 1).Select(write => $"{write}"), values);
+    }
+
+    [Fact]
+    public async Task A_suspended_watcher_gets_no_event_and_holds_up_no_other()
+    {
+        await using WatchServer server = await StartAsync();
+        Allow(server, "b");
+        using ClientChannel channel = server.Connect();
+        using WatchCall call = new Watch.WatchClient(channel).Watch(CallServer.As("u"));
+        long revision = (await CreateAsync(call, "a")).Header.Revision;
+        await CreateAsync(call, "b");
+        var caughtUp = new TaskCompletionSource();
+        server.CaughtUp = caughtUp.Task;
+
+        await RevokeUntilSuspendedAsync(server, "a");
+        server.Put("a", "secret");
+        server.Put("b", "open");
+        Assert.Equal("open", Assert.Single((await NextAsync(call)).Events).Kv.Value.ToStringUtf8());
+        caughtUp.SetException(new RpcException(new Status(StatusCode.Unavailable, "no leader")));
+
+        WatchResponse ended = await NextAsync(call);
+        Assert.Equal((0, true, revision), (ended.WatchId, ended.Canceled, ended.Header.Revision));
+        Assert.Equal(0, server.Hub.Counters.SlowWatchers);
+    }
+
+    private static Task RevokeUntilSuspendedAsync(WatchServer server, string key)
+    {
+        server.Parts.Auth.RevokePermission("u", ByteString.CopyFromUtf8(key), ByteString.Empty);
+        return Eventually.HoldsAsync(() => server.Hub.Counters.SlowWatchers == 1, "the watcher is suspended");
+    }
+
     private static async Task<WatchServer> StartAsync()
     {
         WatchServer server = await WatchServer.StartAsync();

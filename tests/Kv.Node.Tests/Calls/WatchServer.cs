@@ -53,6 +53,9 @@ internal sealed class WatchServer : IAsyncDisposable
     /// <summary>Applies the changes that other members have already acknowledged.</summary>
     public Action? OnCatchingUp { get; set; }
 
+    /// <summary>Ends each wait for those changes.</summary>
+    public Task CaughtUp { get; set; } = Task.CompletedTask;
+
     public GrpcServer Server => _server;
 
     /// <summary>The number of requests read from clients.</summary>
@@ -90,6 +93,6 @@ internal sealed class WatchServer : IAsyncDisposable
     private ValueTask CatchUpAsync()
     {
         OnCatchingUp?.Invoke();
-        return ValueTask.CompletedTask;
+        return new ValueTask(CaughtUp);
     }
 }

@@ -30,7 +30,8 @@ internal sealed class RecordedWatchHarness
         switch (request.RequestUnionCase)
         {
             case WatchRequest.RequestUnionOneofCase.CreateRequest:
-                _client!.Stream.Create(WatchCreate.From(request.CreateRequest), Refuse);
+                var create = WatchCreate.From(request.CreateRequest);
+                _client!.Stream.Create(create, Refuse?.Invoke(create.Range));
                 break;
             case WatchRequest.RequestUnionOneofCase.CancelRequest:
                 _client!.Stream.Cancel(request.CancelRequest.WatchId);

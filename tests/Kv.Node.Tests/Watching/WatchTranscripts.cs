@@ -145,8 +145,8 @@ public sealed class WatchTranscripts
 
     private static byte[] Key(string text) => text == "\\0" ? [0] : MemoryStore.Bytes(text);
 
-    private static Func<WatchRange, string?>? Refusal(Command command) =>
-        command.Has("refused") ? range => $"no right to {range.Key.Length} bytes of key" : null;
+    private static string? Refusal(Command command) =>
+        command.Has("refused") ? $"no right to {Request(command).Range.Key.Length} bytes of key" : null;
 
     // "v*100" means "v" repeated 100 times.
     private static string Value(string text) =>
