@@ -69,6 +69,30 @@ public sealed class ProtectedBucketTests(MinioServer server) : IClassFixture<Min
         await next.UntilAsync(revision: 1_000_000_000);
     }
 
+    [Theory]
+    [InlineData("prod/demo/8e9e05c52164694d/monday.db")]
+    [InlineData("prod/demo/e9e05c52164694d/monday.db.zst")]
+    [InlineData("prod/second/prod/other/monday.db.zst.age")]
+    public async Task The_source_can_write_a_snapshot_but_no_file_that_is_named_like_one_of_its_folders(string key)
+    {
+        string url = $"s3://{_bucket.Name}/{key}";
+        string flags = key.EndsWith(".age", Ordinal) ? $"--recipient {_tool.Recipient}" : "";
+        string take = $"kv-node snapshot take --endpoints {_tool.Endpoint} --to {url} --owner mine {flags}";
+        (await RunAsync(_source, take)).MustSucceed();
+
+        using AmazonS3Client client = Connect(_source);
+        for (int depth = 1; depth < key.Split('/').Length; depth++)
+        {
+            string folder = string.Join('/', key.Split('/').Take(depth));
+            foreach (string name in new[] { folder, $"{folder}/" })
+            {
+                await MustBeDeniedAsync(() => client.DeleteObjectAsync(_bucket.Name, name));
+                await MustBeDeniedAsync(
+                    () => client.PutObjectAsync(new() { BucketName = _bucket.Name, Key = name, ContentBody = "" }));
+            }
+        }
+    }
+
     [Fact]
     public async Task A_replaced_snapshot_is_restored_only_by_a_time_or_by_its_hash()
     {
