@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using Kv.Backup;
 using Kv.Primitives;
 using static System.StringComparison;
@@ -64,6 +65,24 @@ public sealed class BucketViewTests : IAsyncDisposable
         RestorePoint accepted = await RestoreAsync(Pass());
         Assert.Equal(4, accepted.Revision);
         Assert.Contains(".log was replaced", accepted.Warning, Ordinal);
+    }
+
+    [Fact]
+    public async Task The_past_has_its_own_last_deletion_although_the_cluster_is_ahead()
+    {
+        await WriteAsync(segments: 1);
+        _world.Cluster.Propose(new() { DeleteRange = new() { Key = ByteString.CopyFromUtf8("k") } });
+        await WriteAsync(segments: 1);
+        DateTime before = Pass();
+        await WriteAsync(segments: 1);
+        var target = new RestoreTarget { DeletedKey = "k"u8.ToArray(), ClusterRevision = 9 };
+
+        RestorePoint point = await RestoreAsync(before, target);
+
+        Assert.Equal(2, point.Revision);
+        Assert.EndsWith("has reached revision 9. Later deletions of the key are ignored.", point.Warning, Ordinal);
+        Exception refusal = await Assert.ThrowsAsync<CommandFailedException>(() => RestoreAsync(target: target));
+        Assert.Contains("it may lack the last deletion", refusal.Message, Ordinal);
     }
 
     [Fact]

@@ -162,9 +162,12 @@ public sealed class ArchiveReader
             return;
         string end = DescribeEnd(window, reached: 0);
         string behind = $"archive ends at {end}, but the cluster has reached revision {target.ClusterRevision}";
-        if (target.DeletedKey is not null)
+        if (target.DeletedKey is null)
+            warn($"The {behind}.");
+        else if (_folder.Store is BucketView { IsOfPast: true }) // A person has chosen where the archive ends.
+            warn($"The {behind}. Later deletions of the key are ignored.");
+        else
             throw Unreachable($"the {behind}, so it may lack the last deletion; check the archiver, or name a time");
-        warn($"The {behind}.");
     }
 
     /// <param name="reached">The revision that a replay has reached. The log can go on after its last mark.</param>

@@ -18,6 +18,8 @@ public sealed class BucketView(IVersionedStore store, DateTime? asOf) : IObjectS
 
     public bool KeepsMetadata => store.KeepsMetadata;
 
+    public bool IsOfPast => asOf is not null;
+
     /// <summary>What the user must know about the files that were looked up so far; null if there is nothing.</summary>
     public string? Warning => _hasVersions && (_listingFailure?.Message ?? _unlisted) is { } cause
         ? $"Replaced or hidden files could not be detected: {cause}. {Advice}".TrimEnd()
