@@ -5,7 +5,8 @@ namespace Kv.Operator.Snapshots;
 
 /// <summary>Selects the scheduled snapshots to delete. A verified snapshot expires when no retention rule keeps it. The
 /// newest verified snapshot, locked ones and all unfinished ones are always kept. The last three failed snapshots are
-/// kept for diagnosis. Only a proven snapshot of a regular run pushes older ones out.
+/// kept for diagnosis. Only a verified snapshot of a regular run pushes older ones out. A restored one never does,
+/// because any user who may create a KvSnapshot can make it look restored.
 ///
 /// An unconfirmed snapshot expires like a verified one. Newer unconfirmed ones also count towards keepLast for it.
 /// </summary>
@@ -27,12 +28,13 @@ public static class Retention
 
         DateTime? oldest = DurationText.Parse(retention.KeepFor) is { } span ? (now - span).UtcDateTime : null;
         V1KvSnapshot? lastKept = Counted(over).ElementAtOrDefault(Math.Max(1, retention.KeepLast ?? 1) - 1);
-        IEnumerable<V1KvSnapshot> aged =
-            over.SkipWhile(each => each != lastKept).Skip(1).Where(SnapshotReport.IsWhole);
-        IEnumerable<V1KvSnapshot> surplus =
-            over.Where(SnapshotReport.IsUnconfirmed).Skip(Math.Max(FailedMax, retention.KeepLast ?? 0));
+        V1KvSnapshot? lastUnconfirmed = over.Where(each => SnapshotReport.IsUnconfirmed(each) && !IsRestored(each))
+            .ElementAtOrDefault(Math.Max(FailedMax, retention.KeepLast ?? 0) - 1);
+        IEnumerable<V1KvSnapshot> aged = OlderThan(lastKept).Where(SnapshotReport.IsWhole);
+        IEnumerable<V1KvSnapshot> surplus = OlderThan(lastUnconfirmed).Where(SnapshotReport.IsUnconfirmed);
         return [.. failed, .. aged.Union(surplus).Where(each => !IsKeptByTime(each))];
 
+        IEnumerable<V1KvSnapshot> OlderThan(V1KvSnapshot? last) => over.SkipWhile(each => each != last).Skip(1);
         bool IsKeptByTime(V1KvSnapshot each) => TimeOf(each) >= oldest || each.Status.LockedUntil >= now.UtcDateTime;
     }
 
@@ -61,8 +63,10 @@ public static class Retention
         ? new[] { snapshot.Status.CompletedAt ?? DateTime.UnixEpoch, snapshot.CreationTimestamp() }.Min()!.Value
         : snapshot.Status?.CompletedAt ?? snapshot.CreationTimestamp() ?? DateTime.UnixEpoch;
 
+    private static bool IsRestored(V1KvSnapshot snapshot) => snapshot.Status?.Restored == true;
+
     /// <summary>A change of the settings repeats a copy. Only the first copy of each snapshot counts.</summary>
     private static IEnumerable<V1KvSnapshot> Counted(IEnumerable<V1KvSnapshot> snapshots) => snapshots
-        .Where(each => SnapshotReport.IsProven(each) && !SchedulePlan.IsExtraRun(each))
+        .Where(each => SnapshotReport.IsGood(each) && !IsRestored(each) && !SchedulePlan.IsExtraRun(each))
         .GroupBy(each => each.Spec.CopyOf ?? each.Name()).Select(same => same.MinBy(TimeOf)!);
 }

@@ -71,7 +71,7 @@ public sealed class SnapshotReconciler(
 
         if (snapshot.Status?.Restored == true)
             return await Adoption.CheckFileAsync(snapshot, layout, cancellationToken);
-        if (cluster is not null && await _runs.DropFalseLabelsAsync(snapshot, cluster, cancellationToken))
+        if (cluster is not null && await _runs.RejectUnaskedAsync(snapshot, cluster, cancellationToken))
             return AtOnce;
         V1Job? job = await client.GetAsync<V1Job>(SnapshotNames.TakeJobOf(snapshot), @namespace, cancellationToken);
         if (job is not null)

@@ -38,9 +38,9 @@ public sealed class RestoredSnapshotTests : IDisposable
         Assert.Equal(3, _harness.Written.Count);
         Assert.Equal(hasRecord ? "NoneYet" : "Recent", _harness.ConditionOf("BackupReady")!.Reason);
 
-        // A record spares the Job, so its file is not verified, and it pushes out no other snapshot.
+        // A restored snapshot pushes out no other, even if a Job has verified its file.
         await _harness.HoursAsync(2);
-        Assert.Equal(_harness.Written[(hasRecord ? 0 : 2)..], _harness.Kept.Keys.Order());
+        Assert.Equal(_harness.Written, _harness.Kept.Keys.Order());
         await _harness.HoursAsync(1);
         Assert.Equal(_harness.Written[3..], _harness.Kept.Keys.Order());
     }
