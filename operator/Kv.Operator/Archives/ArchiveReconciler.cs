@@ -217,24 +217,40 @@ public sealed class ArchiveReconciler(
         if (report is not { Until: { } until })
             return status;
 
-        // Times in the status have whole seconds. Ranges are rounded inward, so that both ends are restorable.
-        static DateTime Floor(DateTime time) => time.AddTicks(-(time.Ticks % TimeSpan.TicksPerSecond));
-        static DateTime? Ceiling(DateTime? time) => time is { } known ? Floor(known).AddSeconds(1) : null;
-        bool isRecent =
-            (clock.GetUtcNow().UtcDateTime - status.Until)?.Duration() < ReportInterval && status.Until > status.From;
+        bool isRecent = (clock.GetUtcNow().UtcDateTime - status.Until)?.Duration() < ReportInterval;
+        bool endsAfterStart = status.Until > Ceiling(report.From) && !(status.UntilRevision < report.FromRevision);
         bool isAwaited = report.ReplacedBy is not null && report.UntilRevision != status.UntilRevision;
-        if (status.Timeline != report.Timeline || !isRecent || isAwaited)
+        if (status.Timeline != report.Timeline || !isRecent || !endsAfterStart || isAwaited)
             (status.Until, status.UntilRevision) = (Floor(until), report.UntilRevision);
-        (status.Timeline, status.From, status.FromRevision) =
-            (report.Timeline, Ceiling(report.From), report.FromRevision);
+        status.Timeline = report.Timeline;
+        (status.From, status.FromRevision) =
+            StartOf(report.From, report.FromRevision, status.Until, status.UntilRevision);
         KvTimelineStatus[] earlier =
             [.. (report.Timelines ?? []).Where(each => each.Timeline != report.Timeline).TakeLast(TimelinesMax)];
         foreach (KvTimelineStatus each in earlier)
-            (each.From, each.Until) = (Ceiling(each.From), Floor(each.Until ?? until));
+        {
+            each.Until = Floor(each.Until ?? until);
+            (each.From, each.FromRevision) = StartOf(each.From, each.FromRevision, each.Until, each.UntilRevision);
+        }
+
         status.EarlierTimelines = earlier.Length > 0 ? earlier : null;
         status.GapEndedAt = report.GapEnded is { } gap ? Floor(gap) : status.GapEndedAt;
         return status;
     }
+
+    /// <summary>Times in the status have whole seconds. A range is rounded inward, so that both ends are restorable.
+    /// If that leaves no second, only its revisions can be named.</summary>
+    private static (DateTime? Time, long? Revision) StartOf(
+        DateTime? from, long? fromRevision, DateTime? until, long? untilRevision)
+    {
+        if (fromRevision > untilRevision)
+            return (null, null); // The log has no mark after the first base.
+        return (Ceiling(from) <= until ? Ceiling(from) : null, fromRevision);
+    }
+
+    private static DateTime Floor(DateTime time) => time.AddTicks(-(time.Ticks % TimeSpan.TicksPerSecond));
+
+    private static DateTime? Ceiling(DateTime? time) => time is { } known ? Floor(known).AddSeconds(1) : null;
 
     /// <summary>An archiver looks for the mark even before a member has answered it.</summary>
     private void NoteMark(V1KvCluster cluster, KvArchiveStatus status, ArchiverReport? report)
@@ -292,8 +308,8 @@ public sealed class ArchiveReconciler(
         else if (before is not null && HasLostItsBeginning(before, status, cluster.Spec.Archive?.KeepFor))
         {
             events.Publish(cluster, isWarning: true, "ArchiveGap",
-                $"The archive began at {before.From:u}, but now begins at {status.From:u}. Files or their private " +
-                "key are gone. Check the destination, and the snapshots there too.");
+                $"The archive began at {before.From:u}, but now begins at {BeginningOf(status):u}. Files or their " +
+                "private key are gone. Check the destination, and the snapshots there too.");
         }
     }
 
@@ -301,10 +317,14 @@ public sealed class ArchiveReconciler(
     private bool HasLostItsBeginning(KvArchiveStatus before, KvArchiveStatus status, string? keepFor)
     {
         bool hasMoved = (before.Destination, before.Timeline) == (status.Destination, status.Timeline) &&
-            status.From > before.From;
-        TimeSpan? reach = clock.GetUtcNow().UtcDateTime - status.From;
+            BeginningOf(status) > before.From;
+        TimeSpan? reach = clock.GetUtcNow().UtcDateTime - BeginningOf(status);
         return hasMoved && reach + UsualReportInterval < DurationText.Parse(keepFor); // Clocks may differ a little.
     }
+
+    // A range that is shorter than a second has only its end.
+    private static DateTime? BeginningOf(KvArchiveStatus status) =>
+        status is { From: null, FromRevision: not null } ? status.Until : status.From;
 
     private Task SaveAsync(
         V1KvCluster cluster, KvArchiveStatus? status, V1Condition?[] own, CancellationToken cancellationToken) =>

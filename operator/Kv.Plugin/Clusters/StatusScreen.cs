@@ -101,16 +101,13 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         return wasSource ? recovery == cluster.Status.Number("lastRecovery.number") : recovery > 0;
     }
 
-    // The status rounds a range inward to whole seconds, and its end lags. So the ends of a short range can cross.
     private static string WindowOf(JsonNode? timeline)
     {
-        string last = timeline.Number("untilRevision") < timeline.Number("fromRevision")
-            ? timeline.Text("fromRevision")
-            : timeline.Text("untilRevision");
-        string times = timeline.Time("from") > timeline.Time("until")
-            ? $"a moment just before {Screen.Moment(timeline.Time("from"))}"
-            : $"{Screen.Moment(timeline.Time("from"))} to {Screen.Moment(timeline.Time("until"))}";
-        return $"{times} (revisions {timeline.Text("fromRevision")} to {last}), timeline {timeline.Text("timeline")}";
+        string name = $"timeline {timeline.Text("timeline")}";
+        string revisions = $"revisions {timeline.Text("fromRevision")} to {timeline.Text("untilRevision")}";
+        if (timeline.Time("from") is { } from)
+            return $"{Screen.Moment(from)} to {Screen.Moment(timeline.Time("until"))} ({revisions}), {name}";
+        return timeline.At("fromRevision") is null ? $"no moment of {name}" : $"{revisions}, {name}";
     }
 
     private void WriteFacts()

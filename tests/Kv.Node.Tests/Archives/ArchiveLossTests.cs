@@ -8,6 +8,20 @@ namespace Kv.Node.Tests.Archives;
 public sealed class ArchiveLossTests
 {
     [Fact]
+    public async Task A_base_that_is_dated_after_the_last_mark_gives_no_range_that_runs_backwards()
+    {
+        await using var world = new ArchiveWorld(founders: 1);
+        await world.CatchUpAsync();
+        ArchiveProgress progress = world.Progress!;
+        BaseRecord late = progress.Bases[0] with { Time = world.Now.AddSeconds(5) };
+
+        var status = ArchiveStatus.Of(progress with { Bases = [late] });
+        var listed = TimelineStatus.Of(progress.Timeline, late, progress.End);
+
+        Assert.Equal((status.Until, listed.Until), (status.From, listed.From));
+    }
+
+    [Fact]
     public async Task No_single_file_but_the_last_segments_keeps_the_latest_moment_from_being_restored()
     {
         await using ArchiveWorld world = await WithBasesAsync();

@@ -45,14 +45,16 @@ public sealed class RestoreCommandTests
         Assert.Matches($"(?s){expected}", await File.ReadAllTextAsync(folder["kubectl.log"]) + error);
     }
 
-    [Fact]
-    public void The_restorable_range_of_a_new_archive_does_not_run_backwards()
+    [Theory]
+    [InlineData(8L, "revisions 8 to 8, timeline 1")]
+    [InlineData(null, "no moment of timeline 1")]
+    public void A_restorable_range_without_a_first_second_shows_no_times(long? first, string expected)
     {
         DateTime now = DateTime.UtcNow;
         V1KvCluster cluster = PageSamples.Healthy("demo");
         cluster.Spec.Archive = new ArchiveSpec();
-        cluster.Status.Archive = new() { From = now.AddSeconds(1), Until = now, FromRevision = 8, UntilRevision = 7 };
+        cluster.Status.Archive = new() { Timeline = 1, Until = now, FromRevision = first, UntilRevision = 8 };
 
-        Assert.Matches(@"a moment just before .* \(revisions 8 to 8\)", PluginTests.StatusOf(cluster, now));
+        Assert.Matches($"Restorable:? +{expected}", PluginTests.StatusOf(cluster, now));
     }
 }

@@ -201,6 +201,46 @@ public sealed class ArchiveReconcilerTests
         Assert.Equal(9, Assert.Single(site.Status.EarlierTimelines!).UntilRevision);
     }
 
+    [Theory]
+    [InlineData(40, 40L)]
+    [InlineData(41, null)]
+    public async Task A_range_within_one_second_has_no_start(long reported, long? shown)
+    {
+        using var site = new Site(new SnapshotHarness());
+        (DateTime from, DateTime until) = (site.Now.AddSeconds(-0.8), site.Now.AddSeconds(-0.2));
+        site.Report = report => report with
+        {
+            From = from,
+            FromRevision = reported,
+            Until = until,
+            Timelines = [new() { From = from, FromRevision = reported, Until = until, UntilRevision = 40 }],
+        };
+
+        await site.StepAsync();
+
+        KvTimelineStatus earlier = Assert.Single(site.Status.EarlierTimelines!);
+        Assert.Equal((null, shown), (site.Status.From, site.Status.FromRevision));
+        Assert.Equal((null, shown), (earlier.From, earlier.FromRevision));
+        Assert.Equal("True", site.Ready.Status);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(5)]
+    public async Task A_start_that_moves_past_the_stored_end_takes_the_end_along_and_is_reported(int seconds)
+    {
+        using var site = new Site(new SnapshotHarness());
+        await site.StepAsync();
+        DateTime from = site.Now.AddSeconds(10 - seconds);
+        site.Report = report => report with { From = from, FromRevision = 50, UntilRevision = 60 };
+        site.Reconciled = () => Assert.False(site.Status.From > site.Status.Until);
+
+        await site.StepAsync(TimeSpan.FromSeconds(10));
+
+        Assert.Equal((site.Now, 60), (site.Status.Until, site.Status.UntilRevision));
+        Assert.Single(site.World.Events, each => each.StartsWith("ArchiveGap ", Ordinal));
+    }
+
     [Fact]
     public async Task A_trial_that_a_recovery_has_overtaken_does_not_count()
     {
@@ -279,6 +319,8 @@ public sealed class ArchiveReconcilerTests
 
         public Func<ArchiverReport, ArchiverReport> Report { get; set; } = report => report;
 
+        public Action? Reconciled { get; set; }
+
         public DateTime Now => World.Clock.GetUtcNow().UtcDateTime;
 
         public KvArchiveStatus Status => World.Cluster.Status.Archive!;
@@ -301,6 +343,7 @@ public sealed class ArchiveReconcilerTests
             for (int step = 0; step < 6; step++)
             {
                 await _reconciler.ReconcileAsync("default", "demo", CancellationToken.None);
+                Reconciled?.Invoke();
                 foreach (V1Pod pod in Archivers)
                     World.Api.Change<V1Pod>(pod.Name(), started => started.Status.PodIP = "10.0.0.1");
                 World.RunJobs();

@@ -178,6 +178,10 @@ public sealed record LogEnd(long Segment, string Sha256, ulong Last, ulong Term,
 
     public SourceFacts? Source { get; init; }
 
+    /// <summary>The time at which the range from a base to this end begins. A base is dated when it is recorded, which
+    /// can be after the log's last mark.</summary>
+    public DateTime StartOf(BaseRecord first) => ArchiveTime.ToTime(Math.Min(first.Mark.Time, Mark.Time));
+
     public static LogEnd Of(BaseRecord first) =>
         new(0, "", first.Index, first.Term, new(first.Index, first.Term, 0), first.Mark) { Watched = first.Watched };
 

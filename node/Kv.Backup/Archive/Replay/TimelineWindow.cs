@@ -15,9 +15,8 @@ public sealed record TimelineWindow(Timeline Timeline, LogEnd End)
     /// <summary>The bases from which no file is missing up to the end, oldest first.</summary>
     public IReadOnlyList<BaseRecord> Whole { get; private init; } = [];
 
-    /// <summary>The time of the oldest of those. A base is dated when it is recorded, which can be after the end of a
-    /// log that has lost a segment since.</summary>
-    public long WholeFrom => Math.Min(Whole[0].Mark.Time, Until.Time);
+    /// <summary>The time of the oldest of those.</summary>
+    public long WholeFrom => ArchiveTime.ToMark(End.StartOf(Whole[0]));
 
     /// <summary>The error for a missing or unreadable file that makes a base unusable; null if there is none.</summary>
     public ArchiveDamagedException? Loss { get; private init; }
@@ -86,8 +85,9 @@ public sealed record TimelineWindow(Timeline Timeline, LogEnd End)
 
     public override string ToString() =>
         $"timeline {Timeline.Number} of the cluster {Timeline.Record!.ClusterId} reaches from "
-        + $"{ArchiveTime.ToText(From.Time)} (revision {From.Revision}) to {ArchiveTime.ToText(Until.Time)} "
-        + $"(revision {Until.Revision}){(Damage is null ? "" : $", and {Damage.Message}")}";
+        + $"{ArchiveTime.ToText(ArchiveTime.ToMark(End.StartOf(Timeline.Bases[0])))} (revision {From.Revision}) to "
+        + $"{ArchiveTime.ToText(Until.Time)} (revision {Until.Revision})"
+        + $"{(Damage is null ? "" : $", and {Damage.Message}")}";
 
     private static async Task<LogEnd> FindSoundEndAsync(
         ArchiveFolder folder, Timeline timeline, long last, CancellationToken token)

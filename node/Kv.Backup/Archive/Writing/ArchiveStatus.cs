@@ -53,7 +53,7 @@ public sealed record ArchiveStatus
     {
         Timeline = progress.Timeline.Number,
         ClusterId = progress.Timeline.ClusterId,
-        From = progress.Bases is [var oldest, ..] ? oldest.Time : null,
+        From = progress.Bases is [var oldest, ..] ? progress.End.StartOf(oldest) : null,
         FromRevision = progress.Bases is [var first, ..] ? first.Revision : null,
         Until = ArchiveTime.ToTime(progress.End.Mark.Time),
         UntilRevision = progress.End.Mark.Revision,

@@ -7,7 +7,7 @@ public sealed record TimelineStatus(
     public static TimelineStatus Of(TimelineRecord timeline, BaseRecord oldest, LogEnd end) => new(
         timeline.Number,
         timeline.ClusterId,
-        oldest.Time,
+        end.StartOf(oldest),
         oldest.Revision,
         ArchiveTime.ToTime(end.Mark.Time),
         end.Mark.Revision);
