@@ -34,7 +34,7 @@ public sealed class ArchiveCommands
         var reading = new ArchiveCommands(job, disk, formats);
         return
         [
-            new ArchiveRunCommand(job, formats, error).Build(), reading.List(print), reading.Restore(),
+            new ArchiveRunCommand(job, formats).Build(), reading.List(print), reading.Restore(),
             reading.Verify(), new UndoCommand(job, new ArchiveSource(disk, formats), output).Build(),
             new HistoryCommand(job, new ArchiveSource(disk, formats), error, print).Build(),
             .. new StandbyCommands(job, disk, new ArchiveSource(disk, formats), formats).Build(),

@@ -11,7 +11,7 @@ using Kv.Primitives;
 namespace Kv.Tools.Commands;
 
 /// <summary>The <c>archive run</c> command, which archives a cluster's log until it is stopped.</summary>
-internal sealed class ArchiveRunCommand(JobCommand job, IBackupFormats? formats, TextWriter error)
+internal sealed class ArchiveRunCommand(JobCommand job, IBackupFormats? formats)
 {
     private readonly ClusterOptions _cluster = new();
     private readonly StoreOptions _store = new();
@@ -71,12 +71,12 @@ internal sealed class ArchiveRunCommand(JobCommand job, IBackupFormats? formats,
                 ',',
                 _encoding.ReadRecipients(parsed).Select(each => each.Trim()).Distinct().Order(StringComparer.Ordinal)),
             Authorities = () => ReadAuthorities(_cluster.Read(parsed).CaFile),
-            Log = line => error.WriteLine($"{TimeProvider.System.GetUtcNow():u} {line}"),
+            Log = job.Log.WriteLine,
         };
         var taking = new TakeOptions(_cluster.Read(parsed))
         {
             OwnerUid = "",
-            Log = error,
+            Log = job.Log,
             ScratchFolder = parsed.GetRequiredValue(_scratch),
             NoteBytesMax = 8 << 20,
             Encoder = options.Encoder,

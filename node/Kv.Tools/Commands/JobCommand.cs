@@ -19,6 +19,9 @@ internal sealed class JobCommand(TextWriter output, TextWriter error)
 
     public TextWriter Error => error;
 
+    /// <summary>Takes the place of <see cref="Error"/> in a <see cref="ServiceCommand"/>.</summary>
+    public TextWriter Log => new TimedLog(error, TimeProvider.System);
+
     /// <summary>Whether the caller repeats the command after an interruption, so that an earlier result is its own.
     /// Every release of the operator passes --message-file to such commands.</summary>
     public bool IsRepeatable(ParseResult parsed) => parsed.GetValue(MessageFile) is not null;
@@ -47,7 +50,7 @@ internal sealed class JobCommand(TextWriter output, TextWriter error)
             }
             catch (Exception fault) when (Explain(fault, cancellationToken) is { } text)
             {
-                await error.WriteLineAsync($"Error: {text}");
+                await (command is ServiceCommand ? Log : error).WriteLineAsync($"Error: {text}");
                 WriteMessage(parsed, SnapshotJson.Of(SnapshotError.Of(fault, text)));
                 return ExitError;
             }

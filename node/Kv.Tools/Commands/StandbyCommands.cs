@@ -37,9 +37,9 @@ internal sealed class StandbyCommands(JobCommand job, IDisk disk, ArchiveSource 
 
                 // The operator's pod may restart after the promotion, and then only reports that state.
                 if (job.IsRepeatable(parsed) && directory.Read() is { IsPromoted: true })
-                    await directory.LockAsync(job.Error, token);
+                    await directory.LockAsync(job.Log, token);
                 else
-                    await directory.LockToFollowAsync(job.Error, token);
+                    await directory.LockToFollowAsync(job.Log, token);
                 using var follower = new StandbyFollower(
                     folder, source.Encoding.CreateDecoding(parsed), owned, directory, TimeProvider.System)
                 {
@@ -59,7 +59,7 @@ internal sealed class StandbyCommands(JobCommand job, IDisk disk, ArchiveSource 
                 TimeSpan pause = await follower.StepAsync(stop);
                 StandbyStatus status = follower.Status with { Rights = null };
                 if (logged != (status.State, status.Problem, status.Seal))
-                    await job.Error.WriteLineAsync($"{TimeProvider.System.GetUtcNow():u} {SnapshotJson.Of(status)}");
+                    await job.Log.WriteLineAsync(SnapshotJson.Of(status));
                 logged = (status.State, status.Problem, status.Seal);
                 CollectIfGrown();
                 await Task.Delay(pause, stop);

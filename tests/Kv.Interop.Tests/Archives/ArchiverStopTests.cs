@@ -73,6 +73,7 @@ public sealed class ArchiverStopTests(MinioServer server) : IClassFixture<MinioS
 
         Assert.Equal(1, await archiver.StopAsync());
         Assert.Matches($"nothing was archived in {_url}: .*signature", archiver.Output);
+        Assert.All(archiver.Output.Trim().Split('\n'), line => Assert.Matches(@"^[-0-9]{10} [:0-9]{8}Z \D", line));
     }
 
     /// <summary>Leaves the next matching request unanswered, and completes when it arrives.</summary>
