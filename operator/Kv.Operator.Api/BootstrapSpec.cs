@@ -55,7 +55,7 @@ public sealed class SnapshotSource : ApiModel
     [Length(20, 40)]
     [Description(
         "Reads a versioned bucket as it was just before this time, such as 2026-01-31T12:00:00Z. Use it if backups " +
-        "were overwritten or deleted. With an image of release 10.4.0 or earlier, the restore fails.")]
+        "were overwritten or deleted.")]
     public string? BucketAsOf { get; set; }
 
     [Pattern(Patterns.ObjectName)]

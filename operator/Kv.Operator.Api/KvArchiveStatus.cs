@@ -15,10 +15,10 @@ public sealed class KvArchiveStatus : ApiModel
     [Description("Number of the timeline that is being archived. Earlier timelines may reach further back.")]
     public int? Timeline { get; set; }
 
-    [Description("The first moment of that timeline that can be restored.")]
+    [Description("The first whole second of that timeline that can be restored. Unset while there is none.")]
     public DateTime? From { get; set; }
 
-    [Description("Revision at that moment.")]
+    [Description("The first revision that can be restored.")]
     public long? FromRevision { get; set; }
 
     [Description(
@@ -93,10 +93,12 @@ public sealed class KvTimelineStatus : ApiModel
     [Description("ID of the cluster that wrote it, in hexadecimal.")]
     public string? ClusterId { get; set; }
 
-    [Description("The first moment that can be restored. Unset if the identity Secret lacks the key.")]
+    [Description(
+        "The first whole second that can be restored. Unset if there is none, or if the identity Secret lacks the " +
+        "key.")]
     public DateTime? From { get; set; }
 
-    [Description("Revision at that moment.")]
+    [Description("The first revision that can be restored.")]
     public long? FromRevision { get; set; }
 
     [Description("The last moment that can be restored.")]

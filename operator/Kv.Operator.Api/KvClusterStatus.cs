@@ -41,7 +41,7 @@ public sealed class KvClusterStatus : ApiModel
     [Description("etcd version that the members report. If they run different versions, this is the lowest one.")]
     public string? Version { get; set; }
 
-    [Description("Lowest kv-node release among the members. Absent if a member runs a release before 10.2.0.")]
+    [Description("Lowest kv-node release among the members. Unset if a member reports none.")]
     public string? Release { get; set; }
 
     [Description("Lowest storage version that the members report. Empty if no member has reported one.")]
@@ -201,7 +201,7 @@ public sealed class KvMemberStatus : ApiModel
     [Description("etcd version that the member last reported.")]
     public string? Version { get; set; }
 
-    [Description("kv-node release that the member last reported. Releases before 10.2.0 report none.")]
+    [Description("kv-node release that the member last reported.")]
     public string? Release { get; set; }
 
     [Description("Approximate number of log entries that the member has yet to apply. Absent up to 1,000.")]
@@ -290,7 +290,7 @@ public sealed class KvRecoveryStatus : ApiModel
     [Description("Value of the kvoperator.io/recover annotation that requested the recovery, or else kvr/NAME.")]
     public string? Request { get; set; }
 
-    [Description("UID of the KvRestore. Unset if an earlier operator began the recovery.")]
+    [Description("UID of the KvRestore.")]
     public string? RestoreUid { get; set; }
 
     [Description("The revision with which the restored cluster begins, if the members' image can set it.")]
@@ -334,7 +334,7 @@ public sealed class KvPastRecoveryStatus : ApiModel
     [Description("Value of the kvoperator.io/recover annotation that requested the recovery, or else kvr/NAME.")]
     public string? Request { get; set; }
 
-    [Description("UID of the KvRestore. Unset if an earlier operator began the recovery.")]
+    [Description("UID of the KvRestore.")]
     public string? RestoreUid { get; set; }
 
     [Description("The revision with which the restored cluster begins, if the members' image can set it.")]
@@ -343,7 +343,7 @@ public sealed class KvPastRecoveryStatus : ApiModel
     [Description("Sequence number of the recovery. The cluster's first recovery is 1.")]
     public int? Number { get; set; }
 
-    [Description("True if the cluster's data was replaced. Earlier operators did not record it.")]
+    [Description("True if the cluster's data was replaced.")]
     public bool? Restored { get; set; }
 
     [Description("Result of the recovery.")]

@@ -77,7 +77,9 @@ public sealed class KvRestoreBasis : ApiModel
     [Description("The revision that the operator would have chosen. Set only if spec.newRevision is lower.")]
     public long? SafeRevision { get; set; }
 
-    [Description("The time as of which the bucket is read. Unset if its present files are read.")]
+    [Description(
+        "The value of spec.from.bucketAsOf. The restore uses the files that the bucket had just before this time. " +
+        "Unset if it uses the current files.")]
     public string? BucketAsOf { get; set; }
 }
 

@@ -78,7 +78,7 @@ public sealed class KvStandbyStatus : ApiModel
     [Description("ID of the source, in hexadecimal.")]
     public string? SourceId { get; set; }
 
-    [Description("Release of the source. Unset if it is older than 10.4.0.")]
+    [Description("Release of the source. Unset if its archive names none.")]
     public string? SourceRelease { get; set; }
 
     [Description("Whether the standby's data has authentication enabled.")]

@@ -101,7 +101,7 @@ public sealed class KvSnapshotStatus : ApiModel
 
     [Description(
         "For a restored KvSnapshot, true if a Job has verified the file since. Otherwise it does not count for " +
-        "retention or BackupReady.")]
+        "BackupReady.")]
     public bool? Reverified { get; set; }
 
     [Description("For a restored KvSnapshot, the UID of the KvSnapshot that wrote the file.")]

@@ -22,7 +22,7 @@ internal static class TopCommand
     private static readonly Option<bool> Callers = new("--callers") { Description = "show the member's callers" };
 
     private static readonly Option<int> History =
-        Number("--history", "the most revisions to read from a member of an earlier release", 1_000_000);
+        Number("--history", "the most revisions to read from a member that does not count its usage", 1_000_000);
 
     private static readonly Option<string> Order = new Option<string>("--sort")
     {

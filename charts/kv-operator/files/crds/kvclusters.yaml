@@ -799,7 +799,7 @@ spec:
                         - message: set at most one of spec.bootstrap.fromSnapshot.archive.time, revision and beforeDeletionOf
                           rule: "(has(self.time) ? 1 : 0) + (has(self.revision) ? 1 : 0) + (has(self.beforeDeletionOf) ? 1 : 0) <= 1"
                       bucketAsOf:
-                        description: "Reads a versioned bucket as it was just before this time, such as 2026-01-31T12:00:00Z. Use it if backups were overwritten or deleted. With an image of release 10.4.0 or earlier, the restore fails."
+                        description: "Reads a versioned bucket as it was just before this time, such as 2026-01-31T12:00:00Z. Use it if backups were overwritten or deleted."
                         type: string
                         minLength: 20
                         maxLength: 40
@@ -2785,7 +2785,7 @@ spec:
                     type: boolean
                     default: true
               version:
-                description: "Release of kv-node to run, such as 10.2.0, or the etcd version that it reports, such as 3.7.1. It is used as the tag of the image repository configured in the operator. If unset, a new cluster gets the operator's default version and an existing cluster keeps its version."
+                description: "Release of kv-node to run, such as 10.5.0, or the etcd version that it reports, such as 3.7.1. It is used as the tag of the image repository configured in the operator. If unset, a new cluster gets the operator's default version and an existing cluster keeps its version."
                 type: string
                 minLength: 1
                 maxLength: 64
@@ -2896,11 +2896,11 @@ spec:
                           description: ID of the cluster that wrote it, in hexadecimal.
                           type: string
                         from:
-                          description: The first moment that can be restored. Unset if the identity Secret lacks the key.
+                          description: The first whole second that can be restored. Unset if there is none, or if the identity Secret lacks the key.
                           type: string
                           format: date-time
                         fromRevision:
-                          description: Revision at that moment.
+                          description: The first revision that can be restored.
                           type: integer
                           format: int64
                         timeline:
@@ -2916,11 +2916,11 @@ spec:
                           type: integer
                           format: int64
                   from:
-                    description: The first moment of that timeline that can be restored.
+                    description: The first whole second of that timeline that can be restored. Unset while there is none.
                     type: string
                     format: date-time
                   fromRevision:
-                    description: Revision at that moment.
+                    description: The first revision that can be restored.
                     type: integer
                     format: int64
                   gapEndedAt:
@@ -3129,10 +3129,10 @@ spec:
                     description: Value of the kvoperator.io/recover annotation that requested the recovery, or else kvr/NAME.
                     type: string
                   restoreUid:
-                    description: UID of the KvRestore. Unset if an earlier operator began the recovery.
+                    description: UID of the KvRestore.
                     type: string
                   restored:
-                    description: "True if the cluster's data was replaced. Earlier operators did not record it."
+                    description: "True if the cluster's data was replaced."
                     type: boolean
                   startedAt:
                     description: Time when the recovery started.
@@ -3209,7 +3209,7 @@ spec:
                       description: Why the member entered its current phase.
                       type: string
                     release:
-                      description: kv-node release that the member last reported. Releases before 10.2.0 report none.
+                      description: kv-node release that the member last reported.
                       type: string
                     repairedAt:
                       description: Time when the member last found its database or log damaged and repaired it.
@@ -3384,7 +3384,7 @@ spec:
                     description: Value of the kvoperator.io/recover annotation that requested the recovery, or else kvr/NAME.
                     type: string
                   restoreUid:
-                    description: UID of the KvRestore. Unset if an earlier operator began the recovery.
+                    description: UID of the KvRestore.
                     type: string
                   seal:
                     description: "The seal that the standby's data must match in a switchover."
@@ -3406,7 +3406,7 @@ spec:
                     description: Name of the surviving member that the cluster is rebuilt from.
                     type: string
               release:
-                description: Lowest kv-node release among the members. Absent if a member runs a release before 10.2.0.
+                description: Lowest kv-node release among the members. Unset if a member reports none.
                 type: string
               replacingSince:
                 description: Time when the operator began to replace a failed member. Unset once the replacement votes.
@@ -3597,7 +3597,7 @@ spec:
                     description: ID of the source, in hexadecimal.
                     type: string
                   sourceRelease:
-                    description: Release of the source. Unset if it is older than 10.4.0.
+                    description: Release of the source. Unset if its archive names none.
                     type: string
                   timeline:
                     description: The timeline that the standby follows.

@@ -96,7 +96,7 @@ spec:
                     - message: set at most one of time, revision and beforeDeletionOf in spec.from.archive
                       rule: "(has(self.time) ? 1 : 0) + (has(self.revision) ? 1 : 0) + (has(self.beforeDeletionOf) ? 1 : 0) <= 1"
                   bucketAsOf:
-                    description: "Reads a versioned bucket as it was just before this time, such as 2026-01-31T12:00:00Z. Use it if backups were overwritten or deleted. With an image of release 10.4.0 or earlier, the restore fails."
+                    description: "Reads a versioned bucket as it was just before this time, such as 2026-01-31T12:00:00Z. Use it if backups were overwritten or deleted."
                     type: string
                     minLength: 20
                     maxLength: 40
@@ -171,7 +171,7 @@ spec:
                 type: object
                 properties:
                   bucketAsOf:
-                    description: The time as of which the bucket is read. Unset if its present files are read.
+                    description: The value of spec.from.bucketAsOf. The restore uses the files that the bucket had just before this time. Unset if it uses the current files.
                     type: string
                   clusterId:
                     description: ID of the cluster, in hexadecimal.

@@ -356,7 +356,7 @@ spec:
                 description: True if this KvSnapshot was restored or copied, and refers to a file that an earlier one wrote.
                 type: boolean
               reverified:
-                description: For a restored KvSnapshot, true if a Job has verified the file since. Otherwise it does not count for retention or BackupReady.
+                description: For a restored KvSnapshot, true if a Job has verified the file since. Otherwise it does not count for BackupReady.
                 type: boolean
               revision:
                 description: Revision of the key-value store at which the snapshot was taken.
