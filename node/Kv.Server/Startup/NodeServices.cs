@@ -96,13 +96,7 @@ internal sealed class NodeServices : IDisposable
         {
             Memory = Budget,
         };
-        Arrival = new TokenApplyWaiter(
-            store.Auth,
-            logins.Tokens,
-            replicated.View,
-            _authorizer,
-            TimeProvider.System,
-            configuration.Timing.RequestTimeout);
+        Arrival = CreateTokenWaiter(replicated.View);
         RequireLeaderStreams =
             new RequireLeaderStreams(replicated.View, TimerLane.Shared, configuration.Timing.Election);
         Leadership = new Leadership(
@@ -197,6 +191,10 @@ internal sealed class NodeServices : IDisposable
     private LeadershipVerifier CreateVerifier(ReplicatedMember replicated) => new(
         replicated.Inbox,
         new LeadershipProof(replicated.View, TimeProvider.System, _configuration.Timing.Election / 2));
+
+    private TokenApplyWaiter CreateTokenWaiter(ReplicaView view) => new(
+        _member.Store.Auth, _logins.Tokens, view, _authorizer, TimeProvider.System,
+        _configuration.Timing.RequestTimeout);
 
     private Quota CreateQuota()
     {
