@@ -4,6 +4,7 @@ using Kv.Files;
 using Kv.Primitives;
 using Kv.Server.Crypto;
 using Kv.Server.Heap;
+using Kv.Server.Http;
 using Kv.Server.Proxy;
 using Kv.Server.Startup;
 using Kv.Tools;
@@ -32,6 +33,12 @@ internal static class Program
 
         if (arguments is ["probe", string url])
             return await FipsMode.ExplainFailureAsync(() => HealthProbe.RunAsync(url, Console.Out, Console.Error));
+        if (arguments is ["probe"])
+        {
+            return await FipsMode.ExplainFailureAsync(
+                () => HealthSocket.ProbeAsync(HealthSocket.OfThisContainer(), Console.Out, Console.Error));
+        }
+
         if (ProxyCommands.IsCommand(arguments))
             return await ProxyCommands.RunAsync(arguments);
 

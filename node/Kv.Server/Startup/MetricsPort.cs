@@ -24,6 +24,10 @@ internal sealed class MetricsPort(StartProgress progress)
             ? site.AnswerMetricsAsync(request, cancellationToken)
             : new(request.Method == "GET" ? Answer(request.Path) : PlainResponse.OnlyGet());
 
+    public Task ServeHealthSocketAsync(CancellationToken cancellationToken) => HealthSocket.IsEnabled
+        ? HealthSocket.ServeAsync(HealthSocket.OfThisContainer(), AnswerAsync, cancellationToken)
+        : Task.CompletedTask;
+
     internal PlainResponse Answer(string path)
     {
         StartStatus status = progress.Read();

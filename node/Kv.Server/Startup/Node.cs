@@ -71,6 +71,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
             await servers.ServeAsync(
                 configuration.Member.ListenMetricsUrls, _tls.Clients, Task.CompletedTask,
                 PlainHttpBridge.ToMethod(_metricsPort.AnswerAsync), null, _quotas.Metrics, _stop.Token);
+            _ = BackgroundLoops.RunAsync(OnFault, _metricsPort.ServeHealthSocketAsync(_stop.Token));
             return await OpenAndServeAsync();
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
