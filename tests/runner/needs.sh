@@ -64,6 +64,10 @@ provide_release_folder() {
     timed "build the release folder" interruptibly bash release/build.sh --local-bases --out "$KV_RELEASE_FOLDER"
 }
 
+provide_docker_images() {
+    need tools && timed "build the images with Docker" interruptibly bash tests/tools/build-with-docker.sh
+}
+
 is_whole_gate() { is_whole && [[ $mode == gate || $mode == all ]]; }
 
 # Downloads use little CPU time, so they run beside the build.

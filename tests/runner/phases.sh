@@ -19,6 +19,7 @@ seeds               all    the remaining seeds of the tests above
 mutations           all    that the simulator finds injected bugs
 more-interop        all    the remaining tests beside real etcd
 more-sandbox        all    the remaining tests in the sandbox
+docker              all    the images and compose.yaml, with a Docker engine
 more-control-plane  all    the remaining tests with a real API server
 more-real-nodes     all    the remaining tests on real nodes, and the release folder
 ipv6                all    real nodes with only IPv6, and members with an arbitrary user ID"
@@ -138,7 +139,12 @@ phase_mutations() { check bash tests/Kv.Simulation.Tests/mutations.sh; }
 phase_more_interop() { run_beside_etcd -trait Tier=all; }
 
 phase_more_sandbox() {
-    run_in_sandbox -filter '/[(Kubernetes=both)]' -filter '/[(Tier=all)&(Kubernetes!=real)&(Kubernetes!=own)]'
+    run_in_sandbox -filter '/[(Kubernetes=both)]' \
+        -filter '/[(Tier=all)&(Kubernetes!=real)&(Kubernetes!=own)&(Needs!=docker)]'
+}
+
+phase_docker() {
+    choose_tests Kv.Operator.Tests -trait Needs=docker && need docker_images && run_chosen Kv.Operator.Tests
 }
 
 phase_more_control_plane() {

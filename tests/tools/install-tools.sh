@@ -29,7 +29,7 @@ install_packages() (
 )
 
 all=no tools=(s3rver minio kubernetes-models kubectl promtool actionlint kubernetes coredns)
-[ "${1:-}" != --all ] || { all=yes tools+=(azurite seaweedfs clients compose); shift; }
+[ "${1:-}" != --all ] || { all=yes tools+=(azurite seaweedfs clients docker); shift; }
 missing=("$@")
 command -v etcd >/dev/null || missing+=(etcd-server)
 command -v etcdctl >/dev/null || missing+=(etcd-client)

@@ -4,8 +4,8 @@ has_cgroups_v2() { [ -e /sys/fs/cgroup/cgroup.controllers ]; }
 
 # Records the cluster's cgroup in each hierarchy. With v1 it is below the caller's, whose limits then still apply.
 # v2 does not allow that for a cgroup that has processes.
-plan_cgroups() {
-    local name=kv-cluster-$$ controllers path
+plan_cgroups() { # [PREFIX]
+    local name=${1:-kv-cluster}-$$ controllers path
     if has_cgroups_v2; then
         echo "/sys/fs/cgroup/$name"
     else
@@ -24,7 +24,8 @@ make_cgroup() { # PATH
         cat "$1/../cpuset.cpus" > "$1/cpuset.cpus"
         cat "$1/../cpuset.mems" > "$1/cpuset.mems"
     elif [ -e "$1/cpu.shares" ]; then
-        echo 8192 > "$1/cpu.shares" # by default, all pods together would get as much CPU as one thread of the tests
+        # By default, all pods together would get as much CPU as one thread of the tests.
+        echo "${cpu_shares:-8192}" > "$1/cpu.shares"
     fi
 }
 

@@ -1,0 +1,62 @@
+#!/usr/bin/env bash
+# Builds the images with the exact commands in the docs, in the engine of with-docker.sh. That engine has no network, so
+# the base images are those of make-base-images.sh, and one of them gets this machine's SDK and the restored packages.
+#
+#   tests/tools/build-with-docker.sh      leaves  localhost/kvoperator/kv-{node,operator}  in the engine
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+export KV_DOCKER_DIR=${KV_DOCKER_DIR:-$PWD/artifacts/docker}
+storage=${KV_IMAGE_STORAGE:-$PWD/artifacts/images}
+packages=$KV_DOCKER_DIR/packages
+
+restore() { # PROJECT OPTION...
+    dotnet restore "$@" --locked-mode -v q --disable-build-servers -p:NuGetAudit=false --packages "$packages" \
+        --artifacts-path "$KV_DOCKER_DIR/restore"
+}
+
+prepare() {
+    mkdir -p "$storage"
+    bash tests/tools/make-base-images.sh "$storage"
+    restore node/Kv.Server
+    restore node/Kv.Backup.Cli
+    restore operator/Kv.Operator
+}
+
+load_bases() {
+    local image archive=$KV_DOCKER_DIR/base.tar sdk
+    for image in localhost/kv-{base,runtime}; do
+        ! docker image inspect "$image" &> /dev/null || continue
+        rm -f "$archive"
+        buildah --root "$storage/root" --runroot "$storage/run" push --quiet "$image" "docker-archive:$archive:$image"
+        docker load --input "$archive"
+        rm "$archive"
+    done
+    sdk=$(dirname "$(readlink -f "$(command -v dotnet)")")
+    docker build --tag localhost/kv-sdk --build-context "sdk=$sdk" --build-context "packages=$packages" - <<'DOCKERFILE'
+FROM localhost/kv-base
+COPY --from=sdk . /usr/share/dotnet
+COPY --from=packages . /root/.nuget/packages
+DOCKERFILE
+}
+
+build_images() {
+    local commands command runtime
+    mapfile -t commands < <(grep -h '^docker build ' docs/start/install.md docs/standalone/run.md)
+    [ "${#commands[@]}" = 3 ] || { echo "build-with-docker.sh: the docs do not build three images" >&2; exit 1; }
+    for command in "${commands[@]}"; do
+        runtime=localhost/kv-base # the node is self-contained and must run without .NET
+        [[ $command != *Dockerfile.operator* ]] || runtime=localhost/kv-runtime
+        # Keep the arguments for the node the same as in compose.bases.yaml.
+        ${command//REGISTRY/localhost} --build-arg SDK_IMAGE=localhost/kv-sdk --build-arg RUNTIME_IMAGE="$runtime" \
+            --build-arg NUGET_AUDIT=false
+    done
+    docker image prune --force
+}
+
+if [ "${1:-}" = --in-engine ]; then
+    load_bases
+    build_images
+else
+    prepare
+    bash tests/tools/with-docker.sh bash tests/tools/build-with-docker.sh --in-engine
+fi
