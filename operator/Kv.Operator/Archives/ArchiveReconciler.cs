@@ -322,9 +322,8 @@ public sealed class ArchiveReconciler(
         return hasMoved && reach + UsualReportInterval < DurationText.Parse(keepFor); // Clocks may differ a little.
     }
 
-    // A range that is shorter than a second has only its end.
-    private static DateTime? BeginningOf(KvArchiveStatus status) =>
-        status is { From: null, FromRevision: not null } ? status.Until : status.From;
+    // A range that is empty, or shorter than a second, has only its end.
+    private static DateTime? BeginningOf(KvArchiveStatus status) => status.From ?? status.Until;
 
     private Task SaveAsync(
         V1KvCluster cluster, KvArchiveStatus? status, V1Condition?[] own, CancellationToken cancellationToken) =>

@@ -242,6 +242,23 @@ public sealed class ArchiveReconcilerTests
     }
 
     [Fact]
+    public async Task A_start_that_moves_past_the_last_mark_is_reported_once()
+    {
+        using var site = new Site(new SnapshotHarness());
+        await site.StepAsync();
+        DateTime from = site.Now;
+
+        site.Report = report => report with { From = from, FromRevision = 50, Until = from };
+        await site.StepAsync();
+        Assert.Null(site.Status.FromRevision);
+        site.Report = report => report with { From = from, FromRevision = 50, UntilRevision = 60 };
+        await site.StepAsync(TimeSpan.FromSeconds(10));
+
+        Assert.Equal(50, site.Status.FromRevision);
+        Assert.Single(site.World.Events, each => each.StartsWith("ArchiveGap ", Ordinal));
+    }
+
+    [Fact]
     public async Task A_trial_that_a_recovery_has_overtaken_does_not_count()
     {
         using var site = new Site(new SnapshotHarness { AreJobsStuck = true });
