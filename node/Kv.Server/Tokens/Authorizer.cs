@@ -24,7 +24,7 @@ internal sealed class Authorizer(
 
     private const string AuthorizationHeader = "authorization";
     private const string BearerPrefix = "Bearer ";
-
+    private const string DescribeMethod = "/kvoperator.MemberState/Describe";
     private const int CatchUpAttemptsMax = 3;
 
     // A caller with this auth revision never becomes stale. It must not reach the log.
@@ -177,14 +177,20 @@ internal sealed class Authorizer(
         return caller;
     }
 
-    /// <summary>Like <see cref="RequireUser"/>, but a stale JWT passes while its password is unchanged. This is for a
-    /// call that must work without a quorum, when no login can.</summary>
+    /// <summary>Whether the call is one by which the operator looks at a member. It must get an answer without a
+    /// quorum, when no login works and the member cannot catch up.</summary>
+    public static bool MustWorkWithoutQuorum(ServerCallContext context) =>
+        context.Method == DescribeMethod || HeaderOf(context, LoginCheck.Header) is not null;
+
+    /// <summary>Like <see cref="RequireUser"/>, for such a call. A JWT of any auth revision passes, unless its password
+    /// may have changed since.</summary>
     public Caller RequireUserWithoutQuorum(ServerCallContext context)
     {
-        if (Identify(context, out _) != KvError.AuthOldRevision)
+        if (Identify(context, out _) == KvError.None)
             return RequireUser(context);
-        GrpcErrors.ThrowIfRefused(Resume(LoginOf(context), AnyRevision, out Caller caller));
-        return caller;
+        CallLogin login = LoginOf(context);
+        ulong known = Math.Min(login.TokenRevision ?? 0, auth.Revision);
+        return auth.HasPasswordOf(login.UserName, known) ? new Caller(login.UserName, known) : RequireUser(context);
     }
 
     public KvError CheckRead(Caller caller, ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd) =>

@@ -21,7 +21,9 @@ internal sealed class TokenApplyWaiter(
         if (entry > 0)
             return entry > view.Applied ? UntilAppliedAsync(entry, call.CancellationToken) : null;
         bool isAhead = tokens.TryFind(token, auth, out Caller caller) && caller.AuthRevision > auth.Revision;
-        return isAhead ? authorizer.TryCatchUpAsync().WaitAsync(call.CancellationToken) : null;
+        if (!isAhead || Authorizer.MustWorkWithoutQuorum(call))
+            return null;
+        return authorizer.TryCatchUpAsync().WaitAsync(call.CancellationToken);
     }
 
     private async Task UntilAppliedAsync(ulong entry, CancellationToken cancellationToken)

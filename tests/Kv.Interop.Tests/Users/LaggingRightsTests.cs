@@ -87,20 +87,38 @@ public sealed class LaggingRightsTests
 
     /// <summary>The operator cannot log in then, and must still compare the members for a recovery.</summary>
     [Fact]
-    public async Task Without_a_quorum_a_stale_JWT_reads_a_members_state_unless_its_password_has_changed()
+    public async Task Without_a_quorum_any_JWT_reads_a_members_state_unless_its_password_has_changed()
     {
         await using AuthCluster cluster = await AuthCluster.StartAsync([Ours, Ours], Jwt);
         string stale = await cluster.LoginAsync("m1", "root");
         string revoked = await cluster.LoginAsync("m1", "u");
         await ChangePasswordAsync(cluster);
+        string ahead = await LogInFurtherAheadAsync(cluster);
         await cluster.Members.KillAsync("m2");
-        using var channel = new ClientChannel(cluster.Members.Nodes["m1"].Url);
+        NodeProcess survivor = cluster.Members.Nodes["m1"];
+        using var channel = new ClientChannel(survivor.Url);
         var state = new MemberState.MemberStateClient(channel);
 
-        Assert.NotEqual(0ul, (await state.DescribeAsync(new(), As(stale))).Status.RaftIndex);
+        foreach (string token in (string[])[stale, ahead])
+        {
+            Assert.Equal(LoginCheck.Due, (await LoginCheck.AskAsync(channel.CreateCallInvoker(), As(token))).Answer);
+            Assert.NotEqual(0ul, (await state.DescribeAsync(new(), As(token))).Status.RaftIndex);
+        }
+
+        await Metrics.WaitForAsync(survivor.Url, "etcd_server_slow_read_indexes_total", 0); // no call has waited
         RpcException refused =
             await Assert.ThrowsAsync<RpcException>(() => state.DescribeAsync(new(), As(revoked)).ResponseAsync);
-        Assert.Equal(NoToken, refused.Status.Detail);
+        Assert.Equal("etcdserver: revision of auth store is old", refused.Status.Detail);
+    }
+
+    /// <summary>A cluster with the same key stands for members that have applied more changes.</summary>
+    private static async Task<string> LogInFurtherAheadAsync(AuthCluster behind)
+    {
+        await using AuthCluster ahead =
+            await AuthCluster.StartAsync([Ours], method: null, [.. behind.Members.Nodes["m1"].Settings.Extra]);
+        foreach (string role in (string[])["one", "two"])
+            await ChangeAsync(ahead, "RoleAdd", new AuthRoleAddRequest { Name = role });
+        return await ahead.LoginAsync("m1", "root");
     }
 
     private static CallOptions As(string token) => new(Logins.HeadersOf(token), DateTime.UtcNow.AddMinutes(1));
