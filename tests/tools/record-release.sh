@@ -1,15 +1,16 @@
 #!/usr/bin/env bash
 # Runs an earlier release in the sandbox, and saves all that it stored as a fixture for StoredByReleaseTests.
 #
-#   tests/tools/record-release.sh COMMIT      writes tests/fixtures/files/releases/COMMIT.tar.xz
+#   tests/tools/record-release.sh COMMIT         writes tests/fixtures/files/releases/COMMIT.tar.xz
+#   tests/tools/record-release.sh COMMIT sites   writes COMMIT-sites.tar.xz there, for StoredSitesTests
 #
-# Run it once for each commit that you add to tests/releases.txt. It needs a Release build of Kv.Sandbox, etcdctl, jq
-# and age. tests/fixtures/files/README.md describes the result.
+# Run both once for each commit that you add to tests/releases.txt. They need a Release build of Kv.Sandbox, etcdctl,
+# jq and age. tests/fixtures/files/README.md describes the result.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
-[[ $# = 1 && $1 != -* ]] || { sed -n '2,/^set /s/^# \?//p' "$0" >&2; exit 2; }
+[[ ($# = 1 || ${*:2} = sites) && $1 != -* ]] || { sed -n '2,/^set /s/^# \?//p' "$0" >&2; exit 2; }
 release=$(bash "$root/tests/tools/get-release.sh" "$1")
-fixture=$root/tests/fixtures/files/releases/${release##*-}.tar.xz
+fixture=$root/tests/fixtures/files/releases/${release##*-}${2:+-$2}.tar.xz
 [ ! -e "$fixture" ] || { echo "record-release.sh: $fixture exists. A release is recorded only once." >&2; exit 1; }
 PATH=$(bash "$root/tests/tools/get-kubectl.sh"):$PATH
 work=$(mktemp -d)
@@ -163,26 +164,119 @@ record_markers() {
     cp -r --sparse=always "$work/m2" "$out/copied"
 }
 
+record_cluster() {
+    start_cluster
+    write_keys /old/
+    etcdctl compact --physical 12
+    write_keys /shop/
+    save_answers snapshot
+    take_snapshot plain "persistentVolumeClaim: { claimName: backups }"
+    [ -z "$encoded" ] || take_snapshot encoded "$encoded"
+    write_keys /late/
+    ! has_field prefixQuotas || seq 1000 | etcdctl put /limited/full
+    save_answers end
+    [ -z "$encoded" ] ||
+        kubectl wait kvc/demo --timeout=2m \
+            --for=jsonpath='{.status.archive.untilRevision}'="$(jq .revision "$out/end.json")"
+    save_state "$out"
+    if has_restores; then # the first release with KvRestore is also the first with markers
+        unset ETCDCTL_USER
+        record_restore
+        record_markers
+    fi
+}
+
+await() { kubectl wait --timeout=4m "$1" --for="$2"; } # OBJECT CONDITION
+
+# The release's production values, with a volume for the bucket. Nothing may expire or fall due, whenever the fixture
+# is opened.
+create_site() { # NAME FILTER
+    local key
+    key=$(age-keygen -y "$out/identity")
+    kubectl create secret generic "$1-backup-identity" --from-file="identity=$out/identity"
+    {
+        printf 'apiVersion: kvoperator.io/v1\nkind: KvCluster\nmetadata: { name: %s }\n' "$1"
+        git -C "$root" show "${release##*-}:charts/kv-cluster/values-production.yaml" | sed -n '/^spec:/,$p'
+    } | kubectl create --dry-run=client --validate=false -o json -f - | jq --arg key "$key" '
+        { persistentVolumeClaim: { claimName: "backups" } } as $volume
+        | .spec.snapshots |= (.retention.keepFor = "9000d" | .destination |= del(.s3) + $volume)
+        | .spec.snapshots.destination.encryption.recipients = [$key]
+        | .spec.archive = { intervalSeconds: 1, keepFor: "9000d", baseEvery: "9000d", verifyEvery: "never" }
+        | .spec.tls.client.users = ["root"]
+        | '"$2" | kubectl create -f -
+    kubectl create -f - << END
+{ apiVersion: kvoperator.io/v1, kind: KvUser, metadata: { name: $1-shop },
+  spec: { cluster: $1, username: shop, permissions: [{ prefix: /shop/, access: ReadWrite }] } }
+END
+}
+
+create_standby() { # NAME SOURCE
+    create_site "$1" ".spec.standby = { cluster: \"$2\", destination: \$volume }"
+    await "kvc/$1" condition=Following
+    await "kvc/$1" condition=Promotable
+}
+
+connect_to() { # CLUSTER
+    local condition file
+    for condition in Ready ArchiveReady BackupReady; do await "kvc/$1" "condition=$condition"; done
+    await "kvu/$1-shop" condition=Ready
+    kubectl patch "kvc/$1" --type merge --patch '{"spec":{"snapshots":{"suspend":true}}}'
+    for file in ca.crt tls.crt tls.key; do
+        kubectl get secret "$1-user-root-tls" -o json | jq -r ".data[\"$file\"]" | base64 -d > "$work/$file"
+    done
+    export ETCDCTL_CACERT=$work/ca.crt ETCDCTL_CERT=$work/tls.crt ETCDCTL_KEY=$work/tls.key
+    export ETCDCTL_INSECURE_SKIP_TLS_VERIFY=true # the certificates do not name the pods' addresses
+    export ETCDCTL_ENDPOINTS=https://$(
+        kubectl get pods -l "kvoperator.io/cluster=$1,kvoperator.io/serving=true" -o jsonpath='{.items[0].status.podIP}'
+    ):2379
+}
+
+# The steps without the plugin, except that the source is not hibernated.
+switch_over() { # FROM TO
+    local plan
+    kubectl create -f - << END
+{ apiVersion: kvoperator.io/v1, kind: KvRestore, metadata: { name: switchover },
+  spec: { cluster: $2, from: { standby: { mode: Switchover } } } }
+END
+    await kvr/switchover jsonpath='{.status.plan.id}'
+    plan=$(kubectl get kvr switchover -o jsonpath='{.status.plan}')
+    kubectl patch kvr switchover --type merge --patch "$(jq '{ spec: { confirm: .id } }' <<< "$plan")"
+    kubectl annotate "kvc/$1" "kvoperator.io/seal=$(jq -r .sealRequest <<< "$plan")"
+    await kvr/switchover jsonpath='{.status.phase}'=Done
+    await "kvc/$2" condition=SourceNotified
+    await "kvc/$1" jsonpath='{.status.archive.replaced}'=true
+}
+
+# A switchover has replaced east with west, and south follows west.
+record_sites() {
+    local revision
+    cat > "$work/space.yaml" << END
+{ apiVersion: v1, kind: Namespace, metadata: { name: released } }
+---
+{ apiVersion: v1, kind: PersistentVolumeClaim, metadata: { name: backups, namespace: released },
+  spec: { accessModes: [ReadWriteMany], resources: { requests: { storage: 1Gi } } } }
+END
+    "${sandbox[@]}" up "$work/space.yaml" --detach --operator "$release/operator/kv-operator"
+    create_site east '.spec.replicas = 1'
+    connect_to east
+    write_keys /old/
+    create_standby west east
+    etcdctl compact --physical 12
+    write_keys /shop/
+    save_answers snapshot
+    switch_over east west
+    connect_to west
+    create_standby south west
+    write_keys /late/
+    save_answers end
+    revision=$(jq .revision "$out/end.json")
+    await kvc/south jsonpath='{.status.standby.revision}'="$revision"
+    save_state "$out"
+}
+
 mkdir "$out"
 age-keygen -o "$out/identity"
-start_cluster
-write_keys /old/
-etcdctl compact --physical 12
-write_keys /shop/
-save_answers snapshot
-take_snapshot plain "persistentVolumeClaim: { claimName: backups }"
-[ -z "$encoded" ] || take_snapshot encoded "$encoded"
-write_keys /late/
-! has_field prefixQuotas || seq 1000 | etcdctl put /limited/full
-save_answers end
-[ -z "$encoded" ] ||
-    kubectl wait --for=jsonpath='{.status.archive.untilRevision}'="$(jq .revision "$out/end.json")" kvc/demo --timeout=2m
-save_state "$out"
-if has_restores; then # the first release with KvRestore is also the first with markers
-    unset ETCDCTL_USER
-    record_restore
-    record_markers
-fi
+"record_${2:-cluster}"
 mkdir -p "${fixture%/*}"
 tar -C "$out" --sparse --owner=0 --group=0 --numeric-owner -cJf "$fixture" .
 echo "wrote $fixture"

@@ -196,14 +196,14 @@ public sealed class StoredByReleaseTests
             ? []
             : await (await UserClient.OfAsync(cluster, $"{cluster.Name}-root-login")).LogInAsync();
 
-    private static async Task<IEnumerable<string>> ReadAllAsync(CallInvoker member, Metadata login)
+    internal static async Task<IEnumerable<string>> ReadAllAsync(CallInvoker member, Metadata login)
     {
         var everything = new RangeRequest { Key = ByteString.CopyFrom(0), RangeEnd = ByteString.CopyFrom(0) };
         RangeResponse all = await new KV.KVClient(member).RangeAsync(everything, login);
         return all.Kvs.Select(each => $"{each.Key.ToBase64()} {each.Value.ToBase64()}");
     }
 
-    private static async Task MustAnswerAsync(ScenarioCluster cluster, Metadata login, JsonNode expected)
+    internal static async Task MustAnswerAsync(ScenarioCluster cluster, Metadata login, JsonNode expected)
     {
         foreach (CallInvoker member in cluster.Serving().Select(cluster.Channels.For))
         {

@@ -41,9 +41,9 @@ internal sealed class StoredRelease(string commit, string folder = "") : IDispos
 
     /// <summary>Puts everything into a sandbox as if it had always been there. Unlike a backup tool, this keeps the
     /// UIDs, the owners and the status. No operator may run meanwhile.</summary>
-    public async Task LoadAsync(ScenarioFixture site)
+    public async Task LoadAsync(ScenarioFixture site, Predicate<JsonObject>? isLeftOut = null)
     {
-        await CreateAsync(site, [.. OwnKinds, "PersistentVolumeClaim"]);
+        await CreateAsync(site, ObjectsOf([.. OwnKinds, "PersistentVolumeClaim"]));
         foreach (JsonObject each in ObjectsOf(OwnKinds))
         {
             await site.Kubectl.RunAsync(
@@ -59,13 +59,14 @@ internal sealed class StoredRelease(string commit, string folder = "") : IDispos
                 ScenarioCluster.WaitTimeout);
         }
 
-        await CreateAsync(site, ["Secret", "Service", "PodDisruptionBudget", "Pod"]);
+        JsonObject[] others = ObjectsOf("Secret", "Service", "PodDisruptionBudget", "Pod");
+        await CreateAsync(site, others.Where(each => isLeftOut?.Invoke(each) != true));
     }
 
     public void Dispose() => _files.Dispose();
 
-    private Task CreateAsync(ScenarioFixture site, string[] kinds) =>
-        BackupTool.RestoreAsync(site, [.. ObjectsOf(kinds).Select(ForCreation)]);
+    private static Task CreateAsync(ScenarioFixture site, IEnumerable<JsonObject> objects) =>
+        BackupTool.RestoreAsync(site, [.. objects.Select(ForCreation)]);
 
     /// <summary>Removes what the sandbox assigns again. Each of its nodes can reach each volume.</summary>
     private static JsonObject ForCreation(JsonObject item)

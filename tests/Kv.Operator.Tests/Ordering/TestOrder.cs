@@ -22,7 +22,7 @@ public sealed class TestOrder() : LongestFirst(
     nameof(MemberScenarios), nameof(ReleaseUpgradeScenarios), nameof(CrashTests), nameof(StormTests),
     nameof(RecoveryScenarios), nameof(AdoptionScenarios), nameof(SwitchedOffNodeTests), nameof(BitnamiTests),
     DocsCollection.Name, UntimedScenarioCollection.Name, nameof(InstallTests), nameof(StagedAlertTests),
-    nameof(AuthScenarios), nameof(UpgradeScenarios), nameof(StoredByReleaseTests), nameof(ContainerTests),
-    nameof(ReplacementTests), nameof(VolumeProtectionTests), nameof(ScaleScenarios), nameof(SnapshotScenarios),
-    nameof(RenamedCopyTests), nameof(UserScenarios), nameof(WayBackScenarios), nameof(UpDownTests),
-    nameof(RightsTests));
+    nameof(AuthScenarios), nameof(UpgradeScenarios), nameof(StoredSitesTests), nameof(StoredByReleaseTests),
+    nameof(ContainerTests), nameof(ReplacementTests), nameof(VolumeProtectionTests), nameof(ScaleScenarios),
+    nameof(SnapshotScenarios), nameof(RenamedCopyTests), nameof(UserScenarios), nameof(WayBackScenarios),
+    nameof(UpDownTests), nameof(RightsTests));
