@@ -1,6 +1,6 @@
 namespace Kv.Operator.Tests.Docs;
 
-/// <summary>Lists how each documented command is verified. The first matching prefix or page wins.
+/// <summary>Lists how each documented command is verified. The first matching prefix, page or section wins.
 /// </summary>
 internal static class CommandTable
 {
@@ -12,36 +12,21 @@ internal static class CommandTable
         "Kv.Operator.Tests/RealNodes/PluginBackupTests.cs",
         "Backups_are_taken_and_restored_and_the_report_of_a_viewer_has_no_data");
 
-    private static readonly Verification TwoSites = Verification.Test(
-        "Kv.Operator.Tests/RealNodes/ProductionSwitchoverTests.cs", "The_pages_lead_there_and_back_and_through_a_loss");
-
     private static readonly Verification LostLog = Verification.Test(
         "Kv.Interop.Tests/Clusters/LostLogTests.cs", "Etcd_refuses_a_log_that_was_declared_lost_until_it_is_accepted");
 
     public static IReadOnlyList<(string Begins, Verification Verification)> Lines { get; } =
     [
+        .. TaskPageTable.Lines,
         ("docs/operate/plugin.md", Verification.Test(
             "Kv.Operator.Tests/RealNodes/PluginRoutineTests.cs",
             "A_cluster_is_restarted_hibernated_and_recovered")),
-        ("helm install demo charts/kv-cluster --kube-context", Verification.Test(
-            "Kv.Operator.Tests/Docs/StandbyChartTests.cs",
-            "The_documented_values_move_the_backups_and_keep_every_safeguard")),
-        ("docs/backup/two-sites/git.md", Verification.Test(
-            "Kv.Operator.Tests/Plugin/StandbyCommandTests.cs",
-            "A_standby_is_printed_without_secrets_and_then_created_with_them")), // and SiteCommandTests
-        ("kubectl kv standby", TwoSites),
-        ("kubectl kv switchover", TwoSites),
-        ("kubectl kv promote", TwoSites),
-        ("kubectl kv lost-writes", TwoSites),
         ("kubectl kv", Verification.Test(
-            "Kv.Operator.Tests/Plugin/PluginTests.cs", "Every_documented_command_is_complete")),
+            "Kv.Operator.Tests/Plugin/PluginTests.cs", "Every_documented_command_is_complete")), // only parsed
         ("docs/backup/stolen-credentials.md", Verification.Test(
             "Kv.Interop.Tests/Archives/ProtectedBucketTests.cs",
             "The_page_restores_every_archived_write_after_all_files_were_overwritten_and_deleted")),
         ("docs/start/production.md", Verification.Test(
-            "Kv.Operator.Tests/Delivery/ReleaseFolderTests.cs",
-            "The_folder_installs_a_production_cluster")),
-        ("./install.sh", Verification.Test(
             "Kv.Operator.Tests/Delivery/ReleaseFolderTests.cs",
             "The_folder_installs_a_production_cluster")),
         ("artifacts/release/install.sh", Verification.Not("it is ./install.sh, from another folder")),
@@ -51,13 +36,7 @@ internal static class CommandTable
         ("kubectl create namespace NAMESPACE", Verification.Not("it only prepares for the pull secret")),
         ("kubectl create secret docker-registry", Verification.Not("the tests' registry has no login")),
         ("sudo", Verification.Not("it needs systemd; ReleaseFolderTests runs the units' commands as their user")),
-        ("docs/backup/disaster.md", Verification.Test(
-            "Kv.Operator.Tests/RealNodes/DisasterTests.cs",
-            "The_page_leads_from_nothing_to_every_key_of_the_last_backup")),
         ("docs/backup/archive.md", Verification.Test(
-            "Kv.Operator.Tests/RealNodes/ArchiveTests.cs",
-            "A_cluster_is_restored_in_place_after_a_deletion_and_after_losing_all_volumes")),
-        ("docs/backup/restore.md", Verification.Test(
             "Kv.Operator.Tests/RealNodes/ArchiveTests.cs",
             "A_cluster_is_restored_in_place_after_a_deletion_and_after_losing_all_volumes")),
         ("docs/standalone/standby.md", Verification.Test(
@@ -85,9 +64,6 @@ internal static class CommandTable
         ("kubectl get", Verification.Run),
         ("kubectl delete kvc restored", Drill),
         ("kubectl delete pvc,secret", Drill),
-        ("kubectl delete pvc", Verification.Test(
-            "Kv.Operator.Tests/Scenarios/MemberScenarios.cs",
-            "If_all_claims_are_deleted_each_member_votes_until_its_replacement_does")),
         ("kubectl delete kvc --all", Verification.Followed),
         ("kubectl delete --ignore-not-found -f charts/uninstall.yaml", Verification.Test(
             "Kv.Operator.Tests/RealNodes/UninstallTests.cs", "Backups_and_volumes_outlive_the_operator_and_its_CRDs")),
@@ -103,9 +79,6 @@ internal static class CommandTable
         ("kubectl port-forward service", Verification.Followed), // emulated: see FollowTests.OnCluster
         ("kubectl port-forward", Verification.Not(NoForwarding)),
         ("helm install", Verification.Followed),
-        ("helm upgrade demo kv-cluster-*.tgz", Verification.Test(
-            "Kv.Operator.Tests/EarlierReleases/ProductionUpgradeTests.cs",
-            "An_upgrade_and_its_rollback_lose_no_write_and_no_backup")),
         ("helm upgrade", Verification.Followed),
         ("helm test", Verification.Followed),
         ("helm uninstall", Verification.Followed),
@@ -179,6 +152,8 @@ internal static class CommandTable
     /// <summary>The index of the table entry for a command; -1 if none matches.</summary>
     public static int LineOf(DocCommand command) => Lines.ToList().FindIndex(line =>
         command.Document == line.Begins
+        || (line.Begins.StartsWith($"{command.Document}#", StringComparison.Ordinal)
+            && line.Begins == $"{command.Document}#{command.Section}")
         || (command.Text.StartsWith(line.Begins, StringComparison.Ordinal)
             && (command.Text.Length == line.Begins.Length || EndsWord(command.Text[line.Begins.Length]))));
 

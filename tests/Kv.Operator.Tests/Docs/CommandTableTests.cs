@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Kv.Operator.Tests.Programs;
+using Kv.Operator.Tests.TaskPages;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Docs;
@@ -27,6 +28,27 @@ public sealed partial class CommandTableTests
         Assert.Empty(unused);
         Assert.Empty(CommandTable.Names.Except(DocCommand.Named));
         Assert.Empty(DocCommand.Unmarked);
+    }
+
+    [Fact]
+    public void No_command_of_a_task_page_is_only_parsed_and_each_sample_is_compared()
+    {
+        string[] pages =
+        [
+            .. DocPage.All.Select(page => page.Name).Where(name =>
+                TaskPageTable.Pages.Any(start => name.StartsWith(start, StringComparison.Ordinal))),
+        ];
+        Verification[] runs = [.. TaskPageTable.Lines.Select(line => line.Verification)];
+        IEnumerable<DocCommand> samples = pages.SelectMany(
+            page => PageSample.On(page).Select(each => new DocCommand(page, each.Text, each.Offset)));
+
+        Assert.All(
+            DocCommand.All.Where(command => pages.Contains(command.Document)),
+            command => Assert.Contains(CommandTable.VerificationOf(command), runs));
+        Assert.All(samples, sample => Assert.Contains(
+            ".MustBeComplete()",
+            File.ReadAllText(Path.Combine(ChartFiles.Root, "tests", CommandTable.VerificationOf(sample)!.File)),
+            StringComparison.Ordinal));
     }
 
     [Fact]

@@ -7,7 +7,8 @@ namespace Kv.Operator.Tests.Docs;
 /// <summary>A command that the documentation asks readers to run.</summary>
 /// <param name="Document">The page that contains it.</param>
 /// <param name="Text">The shell text, including continuation lines.</param>
-public sealed partial record DocCommand(string Document, string Text)
+/// <param name="Offset">The position of its code block or code span in the page.</param>
+public sealed partial record DocCommand(string Document, string Text, int Offset = 0)
 {
     private const string Shell = "bash";
 
@@ -26,7 +27,8 @@ public sealed partial record DocCommand(string Document, string Text)
     public static IReadOnlyList<DocCommand> All { get; } =
     [
         .. Texts().SelectMany(each => InBlocks(each.Text).Concat(InSentences(each.Text))
-            .OrderBy(found => found.Index).SelectMany(found => Split(each.Name, found.Text.Split('\n')))),
+            .OrderBy(found => found.Index).SelectMany(found => Split(each.Name, found.Text.Split('\n'))
+                .Select(command => command with { Offset = found.Index }))),
     ];
 
     /// <summary>Commands that appear inline in sentences.</summary>
@@ -42,6 +44,12 @@ public sealed partial record DocCommand(string Document, string Text)
     ];
 
     public bool IsOfPlugin => Text.StartsWith("kubectl kv ", StringComparison.Ordinal);
+
+    /// <summary>The last heading above the command.</summary>
+    public string Section => SectionAt(Document, Offset);
+
+    public static string SectionAt(string page, int offset) =>
+        Headings().Matches(DocPage.All.Single(each => each.Name == page).Text[..offset])[^1].Groups[1].Value;
 
     /// <summary>A page's commands, without those of the plugin, which the page offers as an alternative.</summary>
     public static string[] On(string page) =>
@@ -90,6 +98,9 @@ public sealed partial record DocCommand(string Document, string Text)
 
     [GeneratedRegex($"`(({Names}) [^`]+)`")]
     private static partial Regex CodeSpans();
+
+    [GeneratedRegex("(?m)^#+ (.+)$")]
+    private static partial Regex Headings();
 
     [GeneratedRegex(@"\s+")]
     private static partial Regex WhiteSpace();

@@ -77,7 +77,7 @@ public sealed class FollowTests : IAsyncLifetime
     /// <summary>Pages whose commands use the cluster that the install page creates.</summary>
     private static readonly string[] TaskPages =
     [
-        "docs/start/connect.md", "docs/backup/snapshots.md", "docs/troubleshooting.md", "docs/operate/upgrade.md",
+        "docs/start/connect.md", "docs/backup/snapshots.md", "docs/troubleshooting.md",
         "docs/operate/scale-and-place.md", "docs/operate/pause-and-delete.md",
     ];
 

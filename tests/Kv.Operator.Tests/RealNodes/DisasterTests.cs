@@ -38,8 +38,9 @@ public sealed class DisasterTests : IAsyncLifetime
         _store = await S3rver.StartAsync(host: RealCluster.Gateway!);
         string[] page =
         [
-            .. DocCommand.On(Page).Where(command => !command.Contains(WithChart, Ordinal)).Select(command => command
-                .Replace("REGISTRY", "localhost", Ordinal).Replace("VERSION", Releases.Current, Ordinal)),
+            .. DocCommand.All.Where(each => each.Document == Page && !each.Text.Contains(WithChart, Ordinal))
+                .Select(each => each.Text.Replace("REGISTRY", "localhost", Ordinal)
+                    .Replace("VERSION", Releases.Current, Ordinal)),
         ];
         await RunAsync(
         [
@@ -58,6 +59,8 @@ public sealed class DisasterTests : IAsyncLifetime
         string output = await RunAsync(page);
 
         Assert.Matches("prod/demo │ +[0-9a-f]+ │ .* verified │ +s3://backups/prod/demo/last.db.zst.age", output);
+        Assert.Contains("kvcluster.kvoperator.io/demo condition met", output, Ordinal);
+        Assert.Equal(2, output.Split('\n').Count(line => line == "key100")); // from the plugin, and from the pod
         Assert.Equal(200, keys.Trim().Split('\n').Length);
         Assert.Equal(keys, await RunAsync(ReadAll));
         Assert.True(File.Exists(scheduled));
@@ -98,10 +101,9 @@ public sealed class DisasterTests : IAsyncLifetime
     private Task<string> RunAsync(params string[] commands) => DocShell.RunAsync(
         commands.Select(command => (command, command)),
         prelude: "",
-        new Dictionary<string, string>
+        new Dictionary<string, string>(new KubectlPlugin(RealCluster.Kubeconfig, "prod").Variables)
         {
             ["HOME"] = _folder.Path,
-            ["KUBECONFIG"] = RealCluster.Kubeconfig,
             ["S3_ENDPOINT"] = $"http://{_store?.Address}",
             ["AWS_ACCESS_KEY_ID"] = S3rver.Id,
             ["AWS_SECRET_ACCESS_KEY"] = S3rver.Secret,
