@@ -79,7 +79,9 @@ internal static partial class Diagnosis
             .DistinctBy(each => (each.Reason, each.Message)),
     ];
 
+    /// <summary>A standby takes no backups before its promotion, so there are none to doubt.</summary>
     public static bool DoubtsBackups(ClusterView cluster) =>
+        !cluster.IsStandby &&
         BackupConditions.Any(type => cluster.Condition(type) is not null && !cluster.Says(type));
 
     public static string? AdviceFor(string reason) =>

@@ -24,7 +24,10 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
             !isWell ? Tone.Bad : Diagnosis.DoubtsBackups(cluster) ? Tone.Warning : Tone.Good);
         bool isOldSource = cluster is { IsAsleep: true, IsReplaced: true };
         string doing = isOldSource ? cluster.HibernationNotice : cluster.Status.Text("message");
-        if (!isOutdated && findings.All(each => each.Message != doing))
+
+        // The message of a ready cluster calls it healthy, which a fault that only the plugin lists would contradict.
+        bool isContradicted = isOutdated || (!isWell && cluster.Says("Ready"));
+        if (!isContradicted && findings.All(each => each.Message != doing))
             screen.Line(doing);
         if (isWell && Diagnosis.DoubtsBackups(cluster) && findings.Count > 0)
             screen.Line("Do not rely on its backups before you have read the warnings below.", Tone.Warning);

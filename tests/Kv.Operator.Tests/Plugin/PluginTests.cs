@@ -114,6 +114,35 @@ public sealed class PluginTests
     }
 
     [Fact]
+    public void A_cluster_with_a_damaged_file_is_not_called_healthy()
+    {
+        V1KvCluster cluster = PageSamples.Healthy("demo");
+        cluster.Status.Conditions = [new() { Type = "Ready", Status = "True" }];
+        Assert.Contains("is healthy", StatusOf(cluster, DateTimeOffset.UtcNow), StringComparison.Ordinal);
+
+        cluster.Status.Members![0].DamagedFile = "wal";
+
+        Assert.Matches(@"^.* ready\s+Fault: FileDamaged", StatusOf(cluster, DateTimeOffset.UtcNow));
+    }
+
+    [Fact]
+    public void A_standby_is_not_blamed_for_having_no_backups()
+    {
+        V1KvCluster cluster = PageSamples.Healthy("demo");
+        (cluster.Spec.Standby, cluster.Status.Phase) = (new(), "Standby");
+        cluster.Status.Conditions =
+        [
+            new() { Type = "BackupReady", Status = "Unknown", Reason = "Suspended" },
+            new() { Type = "DeletionProtected", Status = "False", Reason = "PolicyMissing" },
+        ];
+
+        string status = StatusOf(cluster, DateTimeOffset.UtcNow);
+
+        Assert.Contains("PolicyMissing", status, StringComparison.Ordinal);
+        Assert.DoesNotContain("Do not rely", status, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Authentication_that_cannot_be_turned_on_is_a_fault()
     {
         V1KvCluster cluster = PageSamples.Healthy("demo");
