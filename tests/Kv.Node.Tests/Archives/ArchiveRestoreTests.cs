@@ -88,6 +88,22 @@ public sealed class ArchiveRestoreTests
     }
 
     [Fact]
+    public async Task The_row_that_raises_a_restored_revision_is_not_counted_as_a_key()
+    {
+        await using ArchiveWorld world = await StartAsync(TimeSpan.FromSeconds(10));
+        world.Cluster.Put("before");
+        await world.CatchUpAsync();
+        long keys = (await world.RestoreAsync(new RestoreTarget())).Keys;
+
+        await world.RestoreInPlaceAsync(new RestoreTarget());
+        await world.CatchUpAsync();
+        world.Cluster.Put("after");
+        await world.CatchUpAsync();
+
+        Assert.Equal(keys + 1, (await world.RestoreAsync(new RestoreTarget { Timeline = 2 })).Keys);
+    }
+
+    [Fact]
     public async Task The_operators_page_can_hide_the_key_in_a_refusal()
     {
         await using ArchiveWorld world = await StartAsync();

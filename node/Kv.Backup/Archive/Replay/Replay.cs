@@ -152,13 +152,16 @@ public sealed class Replay(ArchiveFolder folder, SnapshotDecoding decoding, IDis
         Store.FinishCompactions();
         Store.Commit();
         _ = Store.Parts.Kv.HashKv(0, out Kv.Store.KeyValueHash hash);
+
+        // A raised revision leaves a row with an empty key, which no client sees.
+        long keys = Store.Parts.Kv.MeasureKeys(new Kv.Store.KeyRange("\0"u8, "\0"u8), long.MaxValue).Count;
         return new RestorePoint(
             _timeline!.Number,
             _timeline.ClusterId,
             Store.Index,
             Store.Revision,
             time ?? ArchiveTime.ToTime(_time),
-            Store.Parts.Kv.KeyCount,
+            keys,
             Store.Parts.Leases.Count,
             hash.Hash,
             hash.CompactRevision);
