@@ -53,7 +53,7 @@ internal static class S3Credentials
                 : throw new CommandFailedException(
                     "no S3 credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (credentialsSecret in "
                     + $"Kubernetes), put keys in the AWS profile {profile.Name}, or use a service account that has a "
-                    + "workload identity");
+                    + "workload identity; the source of a copy reads the variables with the prefix FROM_");
     }
 
     /// <summary>Exchanges a service account token for temporary keys. The SDK's class for this loads another package
