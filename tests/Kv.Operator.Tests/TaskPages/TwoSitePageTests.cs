@@ -108,7 +108,9 @@ public sealed class TwoSitePageTests : IAsyncLifetime
         await PrintAsync("The standby serves");
         await SwitchoverScenarios.UntilStoppedAsync(east);
         await PutAsync("west", "/switched");
-        await ApplyAsync("east", await page.Open("Make the old source a standby").RunAsync("kv standby"));
+        string asStandby = await page.Open("Make the old source a standby").RunAsync("--print");
+        await page.RunAsync("--secrets-only");
+        await ApplyAsync("east", asStandby);
 
         page.MustBeComplete();
         await SwitchoverScenarios.UntilPreparedAsync(east);
