@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using Kv.Operator.Tests.Programs;
-using Kv.Operator.Tests.TaskPages;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Docs;

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using Kv.Operator.Tests.Programs;
 
-namespace Kv.Operator.Tests.TaskPages;
+namespace Kv.Operator.Tests.Docs;
 
 /// <summary>A text block in which a page shows what a command prints.</summary>
 /// <param name="Offset">Its position in the page.</param>

@@ -1,6 +1,6 @@
 using Kv.Testing;
 
-namespace Kv.Operator.Tests.TaskPages;
+namespace Kv.Operator.Tests.Docs;
 
 [Quick]
 public sealed class PageSampleTests
