@@ -70,7 +70,7 @@ public sealed class TwoSitePageTests : IAsyncLifetime
         await PutAsync("east", "/after-drill");
         await Open("source-lost", "Steps").RunAsync("kv promote");
         Assert.Contains(
-            "still takes writes",
+            "Stop it with kubectl kv hibernate demo", // the reason depends on whether the mark is written yet
             await _shell.RunAsync("kubectl kv standby demo --context west --to-context east", code: 1),
             Ordinal);
         foreach (PageWalk page in new[] { Open("source-lost", "If that fails"), Open("way-back", "If that fails") })
