@@ -22,6 +22,29 @@ public sealed class ArchiveLossTests
     }
 
     [Fact]
+    public async Task If_the_log_after_the_only_base_is_damaged_the_advised_revision_restores()
+    {
+        await using var world = new ArchiveWorld(founders: 1);
+        world.Options = world.Options with { BaseInterval = TimeSpan.FromSeconds(25) };
+        await WriteAsync(world, rounds: 1);
+        string expired = world.Progress!.Bases[0].Name;
+        world.Cluster.Pass(30);
+        await world.StepAsync();
+        world.Cluster.Put("k"); // The next base has this write, and the segments before it do not.
+        await world.KeepUpAsync();
+        await WriteAsync(world, rounds: 1);
+        BaseRecord only = world.Progress.Bases[1];
+        world.Store.Keys.Where(key => key.Contains(expired, StringComparison.Ordinal)).ToList()
+            .ForEach(world.Store.Remove);
+        for (long segment = only.Segment; segment <= world.Progress.End.Segment; segment++)
+            world.Store[world.Folder.SegmentKey(only.Timeline, segment)][^1] ^= 1;
+
+        var refusal = await Assert.ThrowsAsync<CommandFailedException>(() => world.RestoreAsync(new RestoreTarget()));
+        Assert.Contains($"name timeline 1 and revision {only.Revision}", refusal.Message, StringComparison.Ordinal);
+        Assert.Equal(only.Revision, (await world.RestoreAsync(new() { Revision = only.Revision })).Revision);
+    }
+
+    [Fact]
     public async Task No_single_file_but_the_last_segments_keeps_the_latest_moment_from_being_restored()
     {
         await using ArchiveWorld world = await WithBasesAsync();

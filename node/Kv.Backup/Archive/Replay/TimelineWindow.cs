@@ -97,7 +97,10 @@ public sealed record TimelineWindow(Timeline Timeline, LogEnd End)
             try
             {
                 SealedFile<SegmentHeader> file = await folder.ReadSegmentAsync(timeline.Id, sequence, token);
-                return LogEnd.Of(file.Header, file.Sha256);
+                var end = LogEnd.Of(file.Header, file.Sha256);
+
+                // The log may be sound only up to a moment before the oldest base, which restores without it.
+                return end.Mark.Index >= timeline.Bases[0].Index ? end : LogEnd.Of(timeline.Bases[0]);
             }
             catch (ArchiveDamagedException)
             {
