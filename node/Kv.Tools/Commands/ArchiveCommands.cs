@@ -46,22 +46,31 @@ public sealed class ArchiveCommands
     {
         var command = new Command("list", "Lists the timelines of an archive, and what can be restored from each");
         _source.AddTo(command, replays: false);
-        return _job.DefineWithExit(command, (parsed, cancellationToken) => _source.ReadAsync(parsed, async folder =>
+        return _job.DefineWithExit(command, async (parsed, cancellationToken) =>
+        {
+            // The reading fails if a file is hidden or damaged. Only otherwise may the folder be the wrong one.
+            (int exit, bool isEmpty) =
+                await _source.ReadAsync(parsed, folder => ListAsync(parsed, folder, cancellationToken));
+            if (isEmpty && !_job.IsRepeatable(parsed))
+                await _job.Error.WriteLineAsync("found nothing to restore in this folder; check --from");
+            return exit;
+        });
+
+        async Task<(int Exit, bool IsEmpty)> ListAsync(
+            ParseResult parsed, ArchiveFolder folder, CancellationToken cancellationToken)
         {
             List<TimelineWindow> parts = [];
             ArchiveReader archive = await ArchiveReader.OpenAsync(folder, cancellationToken);
             foreach (TimelineWindow window in archive.Windows)
                 parts.AddRange(await window.SplitAsync(folder, cancellationToken));
-            if (parts.Count == 0 && !_job.IsRepeatable(parsed))
-                await _job.Error.WriteLineAsync("found nothing to restore in this folder; check --from");
             int exit = print(parsed, TableOf(parts));
             ArchiveDamagedException? damage = archive.Windows.Select(each => each.Damage ?? each.Loss)
                 .Append(archive.Contents.NewestLoss).LastOrDefault(each => each is not null);
             if (damage is not null)
                 throw damage;
             AsOfOption.Warn(folder.Store, _job.Error);
-            return exit;
-        }));
+            return (exit, parts.Count == 0);
+        }
     }
 
     private Command Restore()

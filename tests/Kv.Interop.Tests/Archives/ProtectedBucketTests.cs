@@ -51,7 +51,9 @@ public sealed class ProtectedBucketTests(MinioServer server) : IClassFixture<Min
         }
 
         await MustBeDeniedAsync(() => client.DeleteLifecycleConfigurationAsync(_bucket.Name));
-        MustFail(await RunAsync(_restore, steps[0]), "was hidden by a deletion (first changed at");
+        ProgramRun listed = await RunAsync(_restore, steps[0]);
+        MustFail(listed, "was hidden by a deletion (first changed at");
+        Assert.DoesNotContain("check --from", listed.Errors, Ordinal);
         JsonElement tried = Json(await RunAsync(_restore, steps[1]));
         Assert.StartsWith("The archive ends at revision 14", tried.GetProperty("warning").GetString(), Ordinal);
         Assert.Equal($"{tried}", $"{Json(await RunAsync(_restore, steps[2]))}");
