@@ -37,18 +37,8 @@ internal static class HealthSocket
         Func<PlainRequest, CancellationToken, ValueTask<PlainResponse>> answer,
         CancellationToken cancellationToken)
     {
-        using var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        try
-        {
-            listener.Bind(endPoint);
-            listener.Listen();
-        }
-        catch (SocketException)
-        {
-            return; // A container may run several members. The check then reports on the first.
-        }
-
-        while (true)
+        using Socket? listener = TryListen(endPoint);
+        while (listener is not null)
         {
             try
             {
@@ -91,6 +81,25 @@ internal static class HealthSocket
         {
             await error.WriteLineAsync($"The member did not answer the health check: {fault.Message}");
             return ExitFailed;
+        }
+    }
+
+    /// <summary>A member must serve without this socket. A security profile may forbid it, or another member in the
+    /// container may have taken its name. The check then reports on that member.</summary>
+    private static Socket? TryListen(UnixDomainSocketEndPoint endPoint)
+    {
+        Socket? listener = null;
+        try
+        {
+            listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+            listener.Bind(endPoint);
+            listener.Listen();
+            return listener;
+        }
+        catch (SocketException)
+        {
+            listener?.Dispose();
+            return null;
         }
     }
 }
