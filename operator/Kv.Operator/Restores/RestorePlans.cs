@@ -28,7 +28,7 @@ internal static class RestorePlans
         if (name is null)
         {
             return RestoreStep.Refuse(fit.Length == 0
-                ? "No voter still has its data, so recover from a snapshot or the archive."
+                ? RestoreChecks.WhyNoSurvivor(context.View)
                 : $"No member answers. Name {string.Join(" or ", fit.Select(each => each.Name))} as the survivor.");
         }
 

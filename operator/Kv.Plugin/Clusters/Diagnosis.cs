@@ -63,6 +63,7 @@ internal static partial class Diagnosis
         ["QuorumLost"] = "Bring back the members' nodes and volumes. If you cannot, run kubectl kv recover NAME. " +
             "If their files are damaged, use kubectl kv restore, or without a backup kubectl kv accept.",
         ["DataLost"] = "Run kubectl kv backups NAME, then kubectl kv restore NAME.",
+        ["SourceSilent"] = "Check the source and its archiver. If it is lost, run kubectl kv promote NAME --force.",
         ["SecretMissing"] = "Create the Secret that the message names, or correct its name in the spec.",
         ["ClaimMissing"] = "Create the PVC that the message names, or correct its name in the spec.",
         ["LowSpace"] = "Expand the volumes, or run kubectl kv top NAME and delete keys.",
@@ -202,6 +203,8 @@ internal static partial class Diagnosis
     {
         "QuorumLost" when cluster.Status.At("recovery") is not null =>
             "A restore has stopped the members. Follow it with kubectl get kvr.",
+        "QuorumLost" or "DataLost" when cluster.IsReplaced =>
+            "A standby has replaced this cluster. While that site serves, a recovery here makes a second writer.",
         "QuorumLost" when cluster.Problems.Any(each => IsCuredWithoutRecovery(each.Text("reason"))) =>
             "First cure the faults of the pods below, which needs no recovery. Then look at the status again.",
         "Sealed" when cluster.IsSealed =>

@@ -74,7 +74,7 @@ internal static class RecoveryCommands
             throw new PluginException("--old-volumes reads no bucket, so it cannot be combined with --bucket-as-of");
         ClusterView cluster = await (run.Of(Into) is null ? run.Change.ReadUnpausedAsync() : run.Change.ReadAsync());
         if (moment is not null && cluster.Spec.At("archive") is null)
-            throw new PluginException($"{run.Name} has no spec.archive. Restore a snapshot with --snapshot");
+            throw new PluginException($"{run.Name} has no spec.archive. If it has a snapshot, name it with --snapshot");
         JsonNode? source = snapshot is null ? null : await run.Kubectl.GetAsync($"{ClusterView.Snapshots}/{snapshot}");
         if (source is not null && source.Text("status.phase") != "Done")
             throw new PluginException($"the snapshot {snapshot} is not verified: {source.Text("status.message")}");

@@ -62,7 +62,7 @@ internal static class StandbyWarnings
         if (plan.Kind == TargetKind.OldSource && hasHelm)
         {
             yield return $"Helm manages this cluster. Put spec.standby with setAside \"{plan.Target.Id}\" into its " +
-                "values, and remove the annotation kvoperator.io/seal there. Older values would conflict.";
+                "values. If they have the annotation kvoperator.io/seal, remove it.";
         }
 
         if (plan.Kind == TargetKind.OldSource && !WasReplacedBySource(plan))

@@ -91,6 +91,27 @@ public sealed class PluginTests
     }
 
     [Fact]
+    public void A_recovery_is_not_advised_for_a_replaced_source()
+    {
+        V1KvCluster cluster = PageSamples.WithoutQuorum(PageSamples.Healthy("demo"));
+        cluster.Status.Archive = new KvArchiveStatus { Replaced = true };
+
+        string screen = StatusOf(cluster, DateTimeOffset.UtcNow);
+
+        Assert.Matches("(?s)Fault: QuorumLost.*a recovery here makes a second writer", screen);
+        Assert.DoesNotContain("kubectl kv recover", screen, Ordinal);
+    }
+
+    [Fact]
+    public void A_standby_whose_source_is_silent_names_the_promotion()
+    {
+        V1KvCluster cluster = PageSamples.Healthy("demo");
+        cluster.Status.Conditions = [new() { Type = "Following", Status = "False", Reason = "SourceSilent" }];
+
+        Assert.Matches("kubectl kv promote demo .*--force", StatusOf(cluster, DateTimeOffset.UtcNow));
+    }
+
+    [Fact]
     public void A_member_of_a_paused_cluster_is_not_said_to_be_repaired()
     {
         V1KvCluster cluster = PageSamples.Healthy("demo");

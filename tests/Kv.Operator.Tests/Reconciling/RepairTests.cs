@@ -140,6 +140,25 @@ public sealed class RepairTests
     }
 
     [Fact]
+    public async Task A_damaged_sole_member_is_not_said_to_have_lost_its_data()
+    {
+        using var harness = new Harness();
+        harness.Change(cluster => cluster.Spec.Replicas = 1);
+        await harness.SettleAsync();
+        harness.Change(cluster => cluster.Spec.Hibernated = true);
+        await harness.RunAsync(minutes: 1);
+        harness.Kubelet.Frozen.Add("demo-0");
+        harness.Change(cluster => cluster.Spec.Hibernated = null);
+        await harness.StepUntilAsync(() => harness.Api.All<V1Pod>().Any());
+
+        Start(harness, "demo-0", new StartStatus(StartPhase.Waiting, Bytes: 0, IsAdvancing: false));
+        harness.Restores.Ask("one", new RestoreOrigin { Survivor = new() });
+        await harness.RunAsync(minutes: 1);
+
+        Assert.Contains("run kubectl kv accept", harness.Restores["one"].Status.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Restarts_that_a_member_recovered_from_do_not_count()
     {
         using var harness = new Harness();

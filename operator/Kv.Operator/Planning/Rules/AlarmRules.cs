@@ -140,7 +140,8 @@ public static class AlarmRules
         DateTimeOffset? postponed = context.Voters.Select(member => member.Record.DefragmentedAt)
             .Where(last => last < context.Observed.Record.CompactedAt).Max() + times.BetweenSpaceRecoveries;
         return postponed > context.Now
-            ? $"Compaction did not free enough space, so the next defragmentation waits until {postponed:u}. {Remedies}"
+            ? $"Compaction did not free enough space, so the next defragmentation waits until {postponed:u}, or " +
+                $"until it would make room. {Remedies}"
             : $"Compaction did not free enough space. {Remedies}";
     }
 

@@ -155,6 +155,6 @@ public static class RecoveryRules
             ? new ClusterAction.DropRequest(recovery.Request, "The recovery is complete.")
             : recovery.Source == RecoverySource.Standby ? new ClusterAction.EndRecovery("The standby was promoted.")
             : new ClusterAction.EndRecovery(
-                $"Recovered from {recovery.DescribeSource()}. The volumes of the " +
+                $"Recovered from {recovery.DescribeSource()}. Any remaining volumes of the " +
                 $"{(recovery.Source == RecoverySource.Survivor ? "other" : "old")} members are retained.");
 }

@@ -93,9 +93,7 @@ public static class RestoreChecks
         string[] fit = [.. Survivors(context).Select(member => member.Name)];
         if (fit.Contains(name))
             return null;
-        string choice = fit.Length > 0
-            ? $"Choose {string.Join(" or ", fit)} instead."
-            : "No voter still has its data, so recover from a snapshot.";
+        string choice = fit.Length > 0 ? $"Choose {string.Join(" or ", fit)} instead." : WhyNoSurvivor(context);
         string why = context.Members.FirstOrDefault(member => member.Name == name) switch
         {
             null => "is not a member",
@@ -105,6 +103,12 @@ public static class RestoreChecks
         };
         return $"{name} cannot be the survivor: it {why}. {choice}";
     }
+
+    /// <summary>Damaged data is still data, and may be the only copy. So it is never said to be gone.</summary>
+    public static string WhyNoSurvivor(PlanContext context) =>
+        context.Members.Any(member => member is { HasData: true, Pod.HasDamagedFiles: true })
+            ? "Each voter with data has damaged files. Restore a backup, or without one run kubectl kv accept."
+            : "No voter still has its data, so recover from a snapshot or the archive.";
 
     /// <summary>The volume with the restored data; null if it is gone.</summary>
     public static ObservedVolume? VolumeOf(PlanContext context, RecoveryRecord recovery) =>

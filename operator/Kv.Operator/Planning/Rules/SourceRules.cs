@@ -48,7 +48,9 @@ public static class SourceRules
             $"spec.standby with setAside: \"{context.Observed.Record.ClusterId:x}\".";
         if (context.Observed.Record.Hibernation is { ExplainsSilence: true })
             return $"A standby has replaced this cluster, so it has stopped. {wayBack}";
-        string state = context.Desired.Seal is null ? "still takes writes" : "is sealed";
+        string state = context.Desired.Seal is not null ? "is sealed"
+            : context.Quorum.Holds ? "still takes writes"
+            : "may take writes again";
         return $"A standby has replaced this cluster, which {state}. Keep clients away. {wayBack}";
     }
 }
