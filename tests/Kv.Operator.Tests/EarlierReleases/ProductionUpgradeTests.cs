@@ -83,6 +83,7 @@ public sealed class ProductionUpgradeTests(ITestOutputHelper output) : IAsyncLif
     {
         string previous = await CreateSitesAsync();
         string volume = await FindStandbyVolumeAsync();
+        Assert.NotEmpty(volume);
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(Cluster, seed: 1, clientRate: 4);
         Task watching = Standby.UntilAsync("the end of the test", NoteReason, TimeSpan.FromHours(1));
         var page = new PageWalk(Page, _shell);

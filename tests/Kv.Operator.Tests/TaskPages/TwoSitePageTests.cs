@@ -64,6 +64,8 @@ public sealed class TwoSitePageTests : IAsyncLifetime
         Assert.Contains("\ndrill is ready.\n", await drill.RunAsync("kv promote"), Ordinal);
         Assert.Equal("/first", (await drill.RunAsync("kv ctl")).Trim());
         drill.MustBeComplete();
+        Assert.DoesNotContain(
+            "SourceNotified", await _shell.RunAsync("kubectl --context west get kvc drill -o yaml"), Ordinal);
         _shell.Answer = "demo";
 
         await SignalArchiverAsync(Stop);
@@ -96,6 +98,8 @@ public sealed class TwoSitePageTests : IAsyncLifetime
         page.Placeholders["backups-east"] =
             $"{MinioBucket.Name},spec.standby.destination.s3.endpoint={_store.Endpoint}";
         await page.Open("With Helm").RunAsync("helm install");
+        await page.RunAsync("helm get values");
+        await _shell.RunAsync("jq --exit-status .spec.standby west-values.json");
         await ApplyAsync("west", manifests.Split("\n---\n").Single(each => each.Contains("kind: KvUser", Ordinal)));
         await SwitchoverScenarios.UntilPreparedAsync(west);
 
@@ -104,7 +108,8 @@ public sealed class TwoSitePageTests : IAsyncLifetime
         await ApplyAsync("west", await PrintAsync("Step 1 of 3"));
         string plan = await PrintAsync("Step 2 of 3");
         await ApplyAsync("west", plan);
-        await east.AnnotateAsync(Names.Seal, Regex.Match(plan, "kvoperator.io/seal: \"?([^\"\n]+)").Groups[1].Value);
+        Match seal = Regex.Match(plan, "(?s)Step 3 of 3.*kvoperator.io/seal: \"?([^\"\n]+)");
+        await east.AnnotateAsync(Names.Seal, seal.Groups[1].Value);
         await PrintAsync("The standby serves");
         await SwitchoverScenarios.UntilStoppedAsync(east);
         await PutAsync("west", "/switched");
