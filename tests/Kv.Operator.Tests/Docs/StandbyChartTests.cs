@@ -13,7 +13,8 @@ public sealed class StandbyChartTests
     public async Task The_documented_values_move_the_backups_and_keep_every_safeguard()
     {
         using var helm = new Helm();
-        string[] words = Assert.Single(DocCommand.On("docs/backup/two-sites/git.md"))
+        string[] words = DocCommand.On("docs/backup/two-sites/git.md")
+            .Single(command => command.StartsWith("helm install", StringComparison.Ordinal))
             .Split([' ', '\\', '\n'], StringSplitOptions.RemoveEmptyEntries);
         string[] flags =
         [
