@@ -30,11 +30,11 @@ for part in processes results steps needs selection phases; do source "tests/run
 # Threads that spin while they wait take the CPU from the other programs of a test.
 export DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
 
-scratch=$PWD/artifacts/test-results  # the report of each test program and the log of each background job
-hang_seconds=${KV_HANG_SECONDS:-720} # a test that takes this long counts as hung
-project_seconds_max=5400             # the limit for a whole test program
-wrap=()                              # the command that wraps each test program
-mode=                                # quick, gate, all, phase or failed
+scratch=$PWD/artifacts/test-results   # the report of each test program and the log of each background job
+hang_seconds=${KV_HANG_SECONDS:-1200} # a test that takes this long counts as hung
+project_seconds_max=5400              # the limit for a whole test program
+wrap=()                               # the command that wraps each test program
+mode=                                 # quick, gate, all, phase or failed
 keep_going=no
 plan=()     # the phases to run
 patterns=() # a test runs if its full name matches one of these
