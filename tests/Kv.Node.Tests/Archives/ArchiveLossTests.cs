@@ -1,3 +1,4 @@
+using Etcdserverpb;
 using Google.Protobuf;
 using Kv.Backup;
 using Kv.Primitives;
@@ -89,6 +90,41 @@ public sealed class ArchiveLossTests
         }
 
         Assert.Equal(2, partsMax);
+    }
+
+    [Fact]
+    public async Task A_segment_that_is_lost_in_a_burst_of_writes_gives_no_range_that_runs_backwards()
+    {
+        await using var world = new ArchiveWorld(founders: 1);
+        world.Options = world.Options with { BaseInterval = TimeSpan.FromSeconds(25) };
+        await WriteAsync(world, rounds: 1);
+        world.Cluster.Pass(30);
+        await world.StepAsync();
+        await world.FlushAsync();
+
+        // No time passes here, so the segment with the last write of the second base has no mark for it.
+        PutAtOnce(bytes: 1);
+        await world.KeepUpAsync();
+        for (int write = 0; write < 3; write++)
+            PutAtOnce(world.Options.SegmentBytes);
+        long afterTheBase = world.Progress!.End.Segment + 2;
+        await WriteAsync(world, rounds: 8);
+        world.Store.Remove(world.Folder.SegmentKey(world.Progress.Timeline.Id, 1));
+        world.Store.Remove(world.Folder.SegmentKey(world.Progress.Timeline.Id, afterTheBase));
+
+        IReadOnlyList<TimelineWindow> parts =
+            await (await world.OpenAsync()).Windows[0].SplitAsync(world.Folder, CancellationToken.None);
+
+        Assert.NotEmpty(parts);
+        Assert.All(parts, part => Assert.InRange(part.Whole[0].Revision, 1, part.Until.Revision));
+
+        void PutAtOnce(int bytes)
+        {
+            var value = ByteString.CopyFrom(new byte[bytes]);
+            var put = new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = value };
+            _ = world.Cluster.Leader!.Begin(new InternalRaftRequest { Put = put });
+            world.Cluster.Stepped.Settle();
+        }
     }
 
     [Fact]

@@ -60,10 +60,12 @@ public sealed record TimelineWindow(Timeline Timeline, LogEnd End)
                 continue;
             LogEnd end = await FindSoundEndAsync(folder, Timeline, missing - 1, token);
             var (whole, _) = await Timeline.SurveyAsync(folder, end.Segment, token);
+
+            // A part ends at its last time mark, which can be before its last entry.
             parts.Add(this with
             {
                 End = end,
-                Whole = [.. whole.Where(each => each.Segment >= start.Segment && each.Index <= end.Last)],
+                Whole = [.. whole.Where(each => each.Segment >= start.Segment && each.Index <= end.Mark.Index)],
             });
         }
 
