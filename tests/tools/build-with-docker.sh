@@ -22,14 +22,20 @@ prepare() {
     restore operator/Kv.Operator
 }
 
+buildah() { command buildah --root "$storage/root" --runroot "$storage/run" "$@"; }
+
+# The engine keeps each base under buildah's ID for it, so that a base is loaded again only if it was made again.
 load_bases() {
-    local image archive=$KV_DOCKER_DIR/base.tar sdk
+    local image exact archive=$KV_DOCKER_DIR/base.tar sdk
     for image in localhost/kv-{base,runtime}; do
-        ! docker image inspect "$image" &> /dev/null || continue
-        rm -f "$archive"
-        buildah --root "$storage/root" --runroot "$storage/run" push --quiet "$image" "docker-archive:$archive:$image"
-        docker load --input "$archive"
-        rm "$archive"
+        exact=$image:$(buildah inspect --type image --format '{{.FromImageID}}' "$image")
+        if ! docker image inspect "$exact" &> /dev/null; then
+            rm -f "$archive"
+            buildah push --quiet "$image" "docker-archive:$archive:$exact"
+            docker load --input "$archive"
+            rm "$archive"
+        fi
+        docker tag "$exact" "$image"
     done
     sdk=$(dirname "$(readlink -f "$(command -v dotnet)")")
     docker build --tag localhost/kv-sdk --build-context "sdk=$sdk" --build-context "packages=$packages" - <<'DOCKERFILE'
