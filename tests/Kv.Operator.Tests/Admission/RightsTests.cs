@@ -224,7 +224,6 @@ public sealed class RightsTests : IAsyncLifetime
         await _sandbox.Client.CreateAsync(ObjectPath.Core("persistentvolumeclaims", Space), claim);
         JsonObject cluster = await _sandbox.Client.GetAsync(path + "/full");
         JsonObject snapshot = Object("kvoperator.io/v1", "KvSnapshot", "old");
-        snapshot["metadata"]!["labels"] = new JsonObject { ["kvoperator.io/snapshot-schedule"] = "full" };
         snapshot["metadata"]!["annotations"] =
             new JsonObject { ["kvoperator.io/cluster-uid"] = cluster.Text("metadata", "uid") };
         snapshot["metadata"]!["finalizers"] = new JsonArray("kvoperator.io/snapshot");
@@ -235,7 +234,15 @@ public sealed class RightsTests : IAsyncLifetime
               "destination": { "persistentVolumeClaim": { "claimName": "backups" } }
             }
             """);
-        await _sandbox.Client.CreateAsync(ObjectPath.Of("kvoperator.io/v1", "kvsnapshots", Space), snapshot);
+        string snapshots = ObjectPath.Of("kvoperator.io/v1", "kvsnapshots", Space);
+        await _sandbox.Client.CreateAsync(snapshots, snapshot);
+
+        // The operator would remove the schedule's label from a new snapshot that it has not asked for.
+        await UntilAsync(run, "take the snapshot", async () =>
+            (await _sandbox.Client.GetAsync(snapshots + "/old")).Text("status", "phase") == "Done");
+        await _sandbox.Client.MergeAsync(
+            snapshots + "/old",
+            JsonFields.ParseObject("""{ "metadata": { "labels": { "kvoperator.io/snapshot-schedule": "full" } } }"""));
         await ChangeAsync(
             path,
             """
