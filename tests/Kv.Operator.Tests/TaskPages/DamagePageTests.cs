@@ -57,9 +57,12 @@ public sealed class DamagePageTests : PageTest
         Assert.DoesNotMatch("Restorable +20| Done ", await page.RunAsync("kv backups"));
         await page.Open("Without a backup").RunAsync("kv accept");
         await page.RepeatAsync("kv status", until: shown => shown.Contains("demo: Running", Ordinal));
+        page.Placeholders["FILE"] = "accepted.db";
+        await page.RunAsync("snapshot save");
 
         page.MustBeComplete();
         Assert.Equal(Wrong, await GetAsync("a"));
+        Assert.Contains(Wrong, await File.ReadAllTextAsync(Path.Combine(Shell.Home, "accepted.db")), Ordinal);
     }
 
     [Fact]
