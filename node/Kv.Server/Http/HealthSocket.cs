@@ -38,7 +38,10 @@ internal static class HealthSocket
         CancellationToken cancellationToken)
     {
         using Socket? listener = TryListen(endPoint);
-        while (listener is not null)
+        if (listener is null)
+            return;
+
+        while (true)
         {
             try
             {
