@@ -30,6 +30,8 @@ load_bases() {
     for image in localhost/kv-{base,runtime}; do
         exact=$image:$(buildah inspect --type image --format '{{.FromImageID}}' "$image")
         if ! docker image inspect "$exact" &> /dev/null; then
+            # Pruning keeps an outdated base for as long as it has a tag.
+            docker image ls --format '{{.Repository}}:{{.Tag}}' "$image" | xargs --no-run-if-empty docker image rm
             rm -f "$archive"
             buildah push --quiet "$image" "docker-archive:$archive:$exact"
             docker load --input "$archive"
