@@ -5,19 +5,20 @@
 #
 # URL is where the archives will be published. If it is empty, no manifest is written.
 # A platform is written as linux/amd64; the default is all six.
-set -euo pipefail
+set -eo pipefail
 url=${2?usage: release/build-plugin.sh FOLDER URL [PLATFORM...]}
-out=$(realpath -m "$1")
+caller=$PWD
 platforms=("${@:3}")
 [ "${#platforms[@]}" -gt 0 ] || platforms=({linux,darwin,windows}/{amd64,arm64})
 source "$(dirname "$0")/common.sh"
-require dotnet tar sha256sum
+out=$(cd "$caller" && absolute_path "$1")
+require dotnet
 
 # The lock files know only Linux, so the build uses a copy of the sources. The package versions are pinned all the same.
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
-tar -c --exclude packages.lock.json global.json Directory.* .editorconfig node operator docs/troubleshooting.md |
-    tar -x -C "$scratch"
+tar -cf - --exclude packages.lock.json global.json Directory.* .editorconfig node operator docs/troubleshooting.md |
+    tar -xf - -C "$scratch"
 mkdir -p "$out"
 
 cat > "$scratch/kv.yaml" <<MANIFEST
@@ -47,7 +48,7 @@ for platform in "${platforms[@]}"; do
     cat >> "$scratch/kv.yaml" <<MANIFEST
     - selector: { matchLabels: { os: $os, arch: $architecture } }
       uri: ${url%/}/$archive
-      sha256: $(sha256sum < "$out/$archive" | cut -d' ' -f1)
+      sha256: $(sha256_of_input < "$out/$archive")
       bin: $program
 MANIFEST
 done

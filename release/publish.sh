@@ -15,6 +15,7 @@ for option in "${@:2}"; do
 done
 source "$(dirname "$0")/common.sh"
 source release/registry.sh
+choose_registry
 require skopeo helm jq cosign syft
 export SYFT_CHECK_FOR_APP_UPDATE=false
 
@@ -25,7 +26,7 @@ trap 'rm -rf "$scratch"' EXIT
 bash release/audit.sh
 
 for image in "${images[@]}"; do
-    (cd "$out" && sha256sum -- "${image/:/-}.oci.tar") | grep -qxFf - "$out/SHA256SUMS" ||
+    matches_checksum "$out" "${image/:/-}.oci.tar" ||
         fail "the archive of $image does not match its checksum. Run release/build.sh again."
 done
 rm -f "$out/digests.txt"

@@ -51,6 +51,7 @@ command -v ip >/dev/null || missing+=(iproute2)
 if [ "$all" = yes ]; then
     command -v chromium >/dev/null || missing+=(chromium fonts-dejavu-core)
     command -v strace >/dev/null || missing+=(strace)
+    command -v busybox >/dev/null || missing+=(busybox)
     command -v skopeo >/dev/null || missing+=(skopeo)
     command -v docker-registry >/dev/null || missing+=(docker-registry)
     /usr/bin/python3 -c 'import etcd3' 2>/dev/null || missing+=(python3-etcd3)

@@ -6,6 +6,10 @@
 # Both run in new network, mount and PID namespaces, with no route out and an empty /run. So the command reaches the
 # published ports, but no other engine. Each run starts without containers and volumes. Images and the build cache are
 # kept in KV_DOCKER_DIR (default: artifacts/docker), which also has the engine's log. Runs in one folder take turns.
+#
+#   KV_DOCKER_BRIDGE, KV_DOCKER_ADDRESS   connect the engine to this bridge of the caller's network, with this address.
+#                                         The command then finds that network in KV_DOCKER_CALLER_NETWORK, for nsenter.
+#   KV_DOCKER_SETTINGS                    a JSON object with further settings of the engine
 set -euo pipefail
 tools=$(cd "$(dirname "$0")" && pwd)
 dir=$(realpath -m "${KV_DOCKER_DIR:-$tools/../../artifacts/docker}")
@@ -58,6 +62,7 @@ isolate() { # COMMAND...
         mkdir "$(< "$dir/cgroups")/engine/system"
         echo $$ > "$(< "$dir/cgroups")/engine/system/cgroup.procs"
     fi
+    exec 8< /proc/self/ns/net # the caller's network, for connect_to_bridge
     exec unshare --net --pid --mount-proc --kill-child bash "$0" --step serve "$@"
 }
 
@@ -73,11 +78,22 @@ serve() { # COMMAND...
         mount --bind "/run/$setting" "/proc/sys/kernel/keys/$setting"
     done
     ip link set lo up
+    [ -z "${KV_DOCKER_BRIDGE:-}" ] || connect_to_bridge
     configure
     start_engine
     trap stop_engine EXIT
     remove_containers # of a run that was killed
     "$@"
+}
+
+# The kernel deletes the cable of the run before some time after that run has ended, so each cable has a new name.
+connect_to_bridge() {
+    local cable=docker$RANDOM
+    ip link add eth0 type veth peer name "$cable" netns /proc/self/fd/8
+    nsenter --net=/proc/self/fd/8 ip link set "$cable" master "$KV_DOCKER_BRIDGE" up
+    ip link set eth0 address 02:00:00:00:01:00 up # with a new MAC address, the other hosts would have to find it again
+    ip address add "$KV_DOCKER_ADDRESS" dev eth0
+    export KV_DOCKER_CALLER_NETWORK=/proc/$$/fd/8
 }
 
 configure() {
@@ -88,7 +104,7 @@ configure() {
     echo {} > "$DOCKER_CONFIG/config.json" # buildah reads it too, and fails without it
     # Without a DNS server, the lookup of a stopped container fails at once instead of timing out.
     echo '{ "dns": ["127.0.0.1"], "builder": { "gc": { "enabled": true, "defaultKeepStorage": "10GB" } } }' \
-        > /run/daemon.json
+        "${KV_DOCKER_SETTINGS:-}" | jq --slurp add > /run/daemon.json
 }
 
 start_engine() {

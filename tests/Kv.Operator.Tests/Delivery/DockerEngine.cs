@@ -21,11 +21,13 @@ public sealed class DockerEngine : IAsyncLifetime
         }
         """;
 
-    public async ValueTask InitializeAsync() => await Tool.RunAsync(
-        new ProcessStartInfo("bash", [$"{ChartFiles.Root}/tests/tools/build-with-docker.sh"]),
-        TimeSpan.FromMinutes(30));
+    public async ValueTask InitializeAsync() => await BuildImagesAsync();
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    internal static Task BuildImagesAsync() => Tool.RunAsync(
+        new ProcessStartInfo("bash", [$"{ChartFiles.Root}/tests/tools/build-with-docker.sh"]),
+        TimeSpan.FromMinutes(30));
 
     /// <summary>Runs a script in the root of the repository, and returns its output. <c>NODE</c> and <c>OPERATOR</c>
     /// name the images, and <c>FILES</c> is an empty folder.</summary>

@@ -14,13 +14,24 @@ public sealed class RegistryTests : IDisposable
     private const string Prelude =
         """
         helm package charts/kv-operator --destination "$HOME" > /dev/null
-        sed "s/@RELEASE@/$RELEASE/; s/@ETCD_VERSION@/3.7.1/; s/@IMAGES@/kv-node:$RELEASE kv-operator:$RELEASE/" \
-            release/install.sh > "$HOME/install.sh"
-        cp release/registry.sh "$HOME"
+        (source release/common.sh; architectures=(amd64); write_installer "$HOME")
         cd "$HOME"
-        touch kv-{node,operator}-$RELEASE.oci.tar
+        mkdir -p layout/blobs/sha256
+        echo '{"manifests":[{"digest":"sha256:01"}]}' > layout/index.json
+        echo '{"config":{"digest":"sha256:02"},"layers":[{"digest":"sha256:03"}]}' > layout/blobs/sha256/01
+        echo '{"architecture":"amd64"}' | tee layout/blobs/sha256/02 > layout/blobs/sha256/03
+        for image in node-$RELEASE{,-etcd} operator-$RELEASE; do tar -cf kv-$image.oci.tar -C layout .; done
         sha256sum kv-* > SHA256SUMS
-        kubectl() { [[ $* != *'secret missing'* ]]; }
+        kubectl() {
+          case $* in
+            *'secret missing'*) return 1 ;;
+            *'get crd'*) echo "${INSTALLED:-}" ;;
+            *providerID*) echo "${PROVIDER:-}" ;;
+            *architecture*) printf '%s\n' ${NODES:-amd64} ;;
+          esac
+        }
+        kind() { echo "kind $1 $2 $4 $5"; tar -xOf "$3" manifest.json; }
+        docker() { return 1; }
         skopeo() {
           case $1:${!#} in
             inspect:docker:*) echo 'manifest unknown' >&2; return 1 ;;
@@ -33,8 +44,9 @@ public sealed class RegistryTests : IDisposable
           [ "$FAILS:${!#}" != start:--wait ] || return 1
           for word in "${@:3}"; do [[ $word =~ ^--(reset|dry-run|wait) ]] || words+=("$word"); done
           command helm template "${words[@]}" --show-only templates/deployment.yaml
+          echo 'kind: CustomResourceDefinition'
         }
-        export -f kubectl skopeo helm
+        export -f kubectl kind docker skopeo helm
         """;
 
     private readonly TempDirectory _folder = new();
@@ -59,10 +71,29 @@ public sealed class RegistryTests : IDisposable
     [InlineData("docker.io/you/deeper", "", "^install.sh: Docker Hub allows only")]
     [InlineData(Ecr, "push", "repositories kvoperator/kv-node and kvoperator/kv-operator")]
     [InlineData(Ecr + " --flat", "push", "repositories kv-node and kv-operator")]
+    [InlineData("registry.test", "push", "'skopeo login registry.test'")]
+    [InlineData("registry.test --load", "", "^install.sh: give either")]
+    [InlineData("--load", "", "^install.sh: --load works only with kind and minikube")]
     [InlineData("registry.test --pull-secret --flat", "", "^install.sh: --pull-secret needs")]
     [InlineData("registry.test --pull-secret missing", "", "^install.sh: cannot read the Secret")]
     public async Task A_failure_has_advice_that_fits(string arguments, string fails, string advice) =>
         Assert.Matches(advice, await RunAsync($"! bash install.sh {arguments} 2>&1", fails));
+
+    [Fact]
+    public async Task Kind_gets_the_images_under_the_names_that_the_chart_uses() => Assert.Matches(
+        $"(?s)kind load image-archive --name trial\n.*\"localhost/kvoperator/kv-operator:{Releases.Current}\"" +
+        $".*image: localhost/kvoperator/kv-operator:{Releases.Current}\n",
+        await RunAsync("PROVIDER=kind://docker/trial/trial-control-plane bash install.sh --load"));
+
+    [Theory]
+    [InlineData("! NODES=arm64", "^install.sh: the cluster has nodes for arm64, but .* only for amd64.*--for-cluster")]
+    [InlineData("NODES='amd64 arm64'", "(?s)^install.sh: warning: the cluster has nodes for arm64.*Pushing")]
+    [InlineData("! INSTALLED=10.100.0", "^install.sh: the cluster has the CRDs of release 10.100.0")]
+    [InlineData("INSTALLED=9.99.0", "^Pushing")]
+    [InlineData("INSTALLED=$RELEASE", "^Pushing")]
+    [InlineData("INSTALLED=$RELEASE-rc.1", "^Pushing")]
+    public async Task The_release_must_fit_the_cluster(string cluster, string expected) =>
+        Assert.Matches(expected, await RunAsync($"{cluster} bash install.sh registry.test 2>&1"));
 
     public void Dispose() => _folder.Dispose();
 

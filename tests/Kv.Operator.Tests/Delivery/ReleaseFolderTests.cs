@@ -12,7 +12,7 @@ namespace Kv.Operator.Tests.Delivery;
 [OutsideGate("Building the release takes minutes. ReadmeTests installs the same images and charts.")]
 public sealed class ReleaseFolderTests(BuiltRelease release) : IClassFixture<BuiltRelease>, IAsyncLifetime
 {
-    private const string Page = "docs/start/production.md";
+    internal const string Page = "docs/start/production.md";
 
     private const string StartRegistry = """
         printf 'version: 0.1\nstorage: { filesystem: { rootdirectory: %s } }\nhttp: { addr: "%s" }\n' \
@@ -22,7 +22,7 @@ public sealed class ReleaseFolderTests(BuiltRelease release) : IClassFixture<Bui
         curl --silent --fail --noproxy '*' --retry 30 --retry-delay 1 --retry-connrefused "http://$REGISTRY/v2/"
         """;
 
-    private const string RemoveCluster = """
+    internal const string RemoveCluster = """
         kubectl patch -n prod kvc/demo --type merge -p '{"spec":{"deletionProtection":false}}' || true
         kubectl delete namespace prod --ignore-not-found --timeout=3m
         """;
@@ -218,6 +218,7 @@ public sealed class ReleaseFolderTests(BuiltRelease release) : IClassFixture<Bui
         {
             ["HOME"] = _home.Path,
             ["KUBECONFIG"] = RealCluster.Kubeconfig,
+            ["DOCKER_HOST"] = $"unix://{_home["missing"]}", // If skopeo fails, the installer tries Docker.
             ["REGISTRY"] = $"{RealCluster.Gateway}:5000",
             ["BUCKET"] = MinioBucket.Name,
             ["S3_ENDPOINT"] = _store?.Endpoint ?? "",
