@@ -54,9 +54,10 @@ internal static class Spread
 
     /// <summary>Keeps a new member away from crowded nodes and zones. This is not part of the
     /// template, so it makes no pod outdated, and ends with the pod.</summary>
-    public static void Avoid(V1Pod pod, AvoidedPlaces? places)
+    public static void Avoid(V1Pod pod, AvoidedPlaces places)
     {
-        if (places is null || pod.Spec.Affinity?.NodeAffinity is not null)
+        // A term without any requirement would match no node at all.
+        if (places is { Nodes: "", Zones: "" } || pod.Spec.Affinity?.NodeAffinity is not null)
             return;
         static V1NodeSelectorRequirement NotIn(string key, params string[] values) =>
             new() { Key = key, OperatorProperty = "NotIn", Values = values };
@@ -65,7 +66,7 @@ internal static class Spread
         string[] nodes = places.Nodes.Split(',', StringSplitOptions.RemoveEmptyEntries);
         var term = new V1NodeSelectorTerm
         {
-            MatchFields = [.. nodes.Select(node => NotIn("metadata.name", node))],
+            MatchFields = nodes.Length == 0 ? null : [.. nodes.Select(node => NotIn("metadata.name", node))],
             MatchExpressions = places.Zones.Length == 0 ? null : [NotIn(ZoneKey, places.Zones.Split(','))],
         };
         (pod.Spec.Affinity ??= new V1Affinity()).NodeAffinity = new V1NodeAffinity

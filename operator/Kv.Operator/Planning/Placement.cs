@@ -76,12 +76,20 @@ internal sealed class Placement
             return null;
         (int, int) least = _targets.Min(target => CrowdingAfter(member, target));
         Place[] best = [.. _targets.Where(target => CrowdingAfter(member, target) == least)];
-        string Others(Func<Place, string> domainOf) => string.Join(
-            ',',
-            _voters.Select(voter => domainOf(voter.Place!)).Except(best.Select(domainOf))
-                .Order(StringComparer.Ordinal));
-        return new AvoidedPlaces(Others(place => place.Node), _countsZones ? Others(place => place.Zone) : "");
+        Place[] used = [.. _voters.Select(voter => voter.Place!)];
+        string[] zones = _countsZones ? [.. used.Select(ZoneOf).Except(best.Select(ZoneOf))] : [];
+
+        // A node in an avoided zone needs no name of its own, and some autoscalers ignore a pod that names nodes.
+        IEnumerable<string> nodes =
+            used.Where(place => !zones.Contains(place.Zone)).Select(NodeOf).Except(best.Select(NodeOf));
+        return new AvoidedPlaces(Join(nodes), Join(zones));
     }
+
+    private static string NodeOf(Place place) => place.Node;
+
+    private static string ZoneOf(Place place) => place.Zone;
+
+    private static string Join(IEnumerable<string> names) => string.Join(',', names.Order(StringComparer.Ordinal));
 
     private (int Nodes, int Zones) CrowdingAfter(MemberContext moved, Place target)
     {

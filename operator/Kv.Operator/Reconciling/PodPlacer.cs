@@ -11,7 +11,10 @@ namespace Kv.Operator.Reconciling;
 /// the template, so it makes no pod outdated.</summary>
 internal sealed class PodPlacer(IKubernetesClient client)
 {
-    private const string KarpenterDefinition = "nodepools.karpenter.sh";
+    /// <summary>The CRDs that show Karpenter and GKE Autopilot. Both add a node for a pod that finds none. But Karpenter
+    /// ignores a pod that names nodes, and Autopilot restricts how a pod may select them.</summary>
+    private static readonly string[] ProvisionerDefinitions =
+        ["nodepools.karpenter.sh", "allowlistedworkloads.auto.gke.io", "allowlistedv2workloads.auto.gke.io"];
 
     public async Task PlaceAsync(
         V1Pod pod,
@@ -21,30 +24,46 @@ internal sealed class PodPlacer(IKubernetesClient client)
         CancellationToken cancellationToken)
     {
         await FitAsync(pod, layout, observation, cancellationToken);
-        bool inspects = pod.GetAnnotation(Api.Names.Inspects) is not null;
+        if (avoided is null)
+            return;
 
-        // Karpenter adds no node for a pod that names nodes. In doubt, only the pod that may wait for days names them.
-        if (avoided is not { AreFull: true } || !(await HasKarpenterAsync(cancellationToken) ?? !inspects))
+        // A joining member that only avoids full nodes already has the required rule against other members.
+        bool inspects = pod.GetAnnotation(Api.Names.Inspects) is not null;
+        bool needsFurtherRule = inspects || !avoided.AreFull;
+
+        // Only a node's name keeps that node free while its member has no pod, which matters if no node can be added.
+        // If the operator may not read CRDs, it names nodes only for a pod that has no other rule.
+        bool? areNodesAdded = avoided.Nodes.Length == 0 ? false : await HasProvisionerAsync(cancellationToken);
+        bool namesNodes = areNodesAdded is { } added ? !added : needsFurtherRule;
+        if (namesNodes)
         {
             Spread.Avoid(pod, avoided);
+            return;
         }
-        else if (inspects)
+
+        Spread.Avoid(pod, avoided with { Nodes = "" });
+        if (needsFurtherRule)
         {
-            string[] full = avoided.Nodes.Split(',');
-            IEnumerable<ObservedPod> elsewhere = observation.Observed.Pods.Where(each => !full.Contains(each.Node));
+            string[] nodes = avoided.Nodes.Split(',');
+            IEnumerable<ObservedPod> elsewhere = observation.Observed.Pods.Where(each => !nodes.Contains(each.Node));
             Spread.AvoidMembers(pod, layout, [pod.Name(), .. elsewhere.Select(each => each.Member)]);
         }
     }
 
     /// <returns>Null if the operator may not find out.</returns>
-    private async Task<bool?> HasKarpenterAsync(CancellationToken cancellationToken)
+    private async Task<bool?> HasProvisionerAsync(CancellationToken token)
     {
         try
         {
-            return await client.GetAsync<V1CustomResourceDefinition>(
-                KarpenterDefinition, cancellationToken: cancellationToken) is not null;
+            foreach (string name in ProvisionerDefinitions)
+            {
+                if (await client.GetAsync<V1CustomResourceDefinition>(name, cancellationToken: token) is not null)
+                    return true;
+            }
+
+            return false;
         }
-        catch (KubernetesException refused) when (refused.IsForbidden)
+        catch (KubernetesException exception) when (exception.IsForbidden)
         {
             return null;
         }

@@ -131,6 +131,40 @@ public sealed class MoveTests
         Assert.Equal(isAdvancing ? 0 : 1, harness.CallFaultInjector.CountOf("remove"));
     }
 
+    [Fact]
+    public async Task A_move_between_zones_names_only_zones()
+    {
+        using Harness harness = await PlacedAsync("a1", "a2", "b1");
+        AddNode(harness, "c1");
+
+        await WaitAsync(harness, hours: 1);
+
+        V1NodeSelector selector = SpecOf(harness, "demo-3").Affinity.NodeAffinity
+            .RequiredDuringSchedulingIgnoredDuringExecution;
+        V1NodeSelectorTerm term = Assert.Single(selector.NodeSelectorTerms);
+        Assert.Null(term.MatchFields);
+        Assert.Equal(["a", "b"], Assert.Single(term.MatchExpressions).Values);
+        Assert.Equal("Spread", ToleranceOf(harness).Reason);
+    }
+
+    [Fact]
+    public async Task With_Karpenter_a_move_between_nodes_avoids_the_members_instead_of_naming_their_nodes()
+    {
+        using Harness harness = await PlacedAsync("a1", "a1", "a2");
+        harness.Api.Add(new V1CustomResourceDefinition { Metadata = new() { Name = "nodepools.karpenter.sh" } });
+        AddNode(harness, "a3");
+
+        await WaitAsync(harness, hours: 1);
+
+        V1Affinity affinity = SpecOf(harness, "demo-3").Affinity;
+        Assert.Null(affinity.NodeAffinity);
+        V1PodAffinityTerm rule = Assert.Single(affinity.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution);
+        Assert.Equal(["demo-3"], Assert.Single(rule.LabelSelector.MatchExpressions).Values);
+    }
+
+    private static V1PodSpec SpecOf(Harness harness, string member) =>
+        harness.Api.All<V1Pod>().Single(pod => pod.Name() == member).Spec;
+
     /// <summary>Returns a ready cluster with one member on each of these nodes.</summary>
     internal static async Task<Harness> PlacedAsync(params string[] nodes)
     {

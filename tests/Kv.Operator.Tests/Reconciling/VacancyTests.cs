@@ -68,12 +68,13 @@ public sealed class VacancyTests
     }
 
     [Theory]
-    [InlineData(SpreadRule.Required)]
-    [InlineData(SpreadRule.Preferred)]
-    public async Task No_new_pod_names_a_node_where_Karpenter_would_ignore_it(SpreadRule rule)
+    [InlineData(SpreadRule.Required, "nodepools.karpenter.sh")]
+    [InlineData(SpreadRule.Preferred, "nodepools.karpenter.sh")]
+    [InlineData(SpreadRule.Required, "allowlistedworkloads.auto.gke.io")]
+    public async Task No_new_pod_names_a_node_on_a_platform_that_adds_nodes(SpreadRule rule, string definition)
     {
         using var world = new Harness();
-        world.Api.Add(new V1CustomResourceDefinition { Metadata = new() { Name = "nodepools.karpenter.sh" } });
+        world.Api.Add(new V1CustomResourceDefinition { Metadata = new() { Name = definition } });
         SimulatedNodes nodes = await FormAsync(world, 3, SimulatedNodes.Zone, new() { NodeSpread = rule });
 
         nodes.SwitchOff("node-1");
@@ -86,6 +87,22 @@ public sealed class VacancyTests
         Assert.DoesNotContain(
             world.Api.Journal.Select(change => change.Object).OfType<V1Pod>(),
             pod => pod.Spec.Affinity?.NodeAffinity is not null);
+    }
+
+    /// <summary>This is the job that no label can do, because the member has no pod at the decisive moment.</summary>
+    [Fact]
+    public async Task A_joiner_that_waits_for_a_node_does_not_take_the_node_of_an_evicted_member()
+    {
+        using var world = new Harness();
+        SimulatedNodes nodes =
+            await FormAsync(world, 3, SimulatedNodes.Host, new() { NodeSpread = SpreadRule.Required });
+        world.Change(cluster => cluster.Spec.Replicas = 4);
+        await world.StepUntilAsync(() => world.Api.All<V1Pod>().Any(pod => pod.Name() == "demo-3"));
+
+        nodes.Evict("node-2");
+        await world.RunAsync(minutes: 2);
+
+        Assert.Equal(("node-2", null), (nodes.Of("demo-2"), nodes.Of("demo-3")));
     }
 
     private static SchedulingSpec Strict() =>
