@@ -1907,7 +1907,7 @@ spec:
                     - message: set exactly one of destination.persistentVolumeClaim and destination.s3, gcs or azure
                       rule: "(has(self.persistentVolumeClaim) ? 1 : 0) + (has(self.s3) ? 1 : 0) + (has(self.gcs) ? 1 : 0) + (has(self.azure) ? 1 : 0) == 1"
                   deadline:
-                    description: Time limit for each snapshot, such as 90m, 2h or 1d. By default, it has 1h to start, and then as long as its size needs.
+                    description: Time limit for each snapshot, such as 90m, 2h or 1d. The snapshot may wait this long to start, and then run this long. By default, it has 1h to start, and then as long as its size needs.
                     type: string
                     minLength: 2
                     maxLength: 8

@@ -40,8 +40,8 @@ public sealed class SnapshotScheduleSpec : ApiModel
     [Pattern(Patterns.Span)]
     [Length(2, 8)]
     [Description(
-        "Time limit for each snapshot, such as 90m, 2h or 1d. By default, it has 1h to start, and then " +
-        "as long as its size needs.")]
+        "Time limit for each snapshot, such as 90m, 2h or 1d. The snapshot may wait this long to start, and then run " +
+        "this long. By default, it has 1h to start, and then as long as its size needs.")]
     public string? Deadline { get; set; }
 
     [Description(

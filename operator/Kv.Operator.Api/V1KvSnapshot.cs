@@ -51,8 +51,8 @@ public sealed class KvSnapshotSpec : ApiModel
     [Pattern(Patterns.Span)]
     [Length(2, 8)]
     [Description(
-        "Time limit for taking the snapshot, such as 90m, 2h or 1d. By default, it has 1h to start, and then " +
-        "as long as its size needs.")]
+        "Time limit for taking the snapshot, such as 90m, 2h or 1d. The snapshot may wait this long to start, and " +
+        "then run this long. By default, it has 1h to start, and then as long as its size needs.")]
     public string? Deadline { get; set; }
 
     [Description("Requests and limits of this snapshot's Jobs. Defaults to the cluster's spec.snapshots.resources.")]

@@ -101,7 +101,8 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
                 "archive", .. command, $"--from={SnapshotStorage.ArchiveUrlOf(layout, folder.Destination)}",
                 $"--scratch={SnapshotJob.ScratchFolder}",
             ]);
-        job.Spec.ActiveDeadlineSeconds = JobDeadline.SecondsOf(job, layout.Cluster, LeastDeadline);
+        JobDeadline.SetForData(job, layout.Cluster, LeastDeadline);
+        BackupJob.KeepNode(job);
         job.Spec.Template.Spec!.Containers![0].Env!.Add(
             StoreAccess.FromSecret("AGE_IDENTITY", layout.ArchiveIdentitySecret, RestoreSource.IdentityKey));
         return job;

@@ -12,7 +12,7 @@ namespace Kv.Operator.Reconciling;
 /// that cannot run begins no failure, because the rollout has its own way back, and ends none.</summary>
 public sealed class RolloutCheck
 {
-    private const int DeadlineSeconds = 300;
+    private static readonly TimeSpan RunMax = TimeSpan.FromMinutes(5);
 
     private (string Template, DateTimeOffset? FailedAt) _passed;
 
@@ -71,10 +71,11 @@ public sealed class RolloutCheck
                 return null;
             }
 
-            Result? result = (await client.ListAsync<V1Pod>(space, $"{SnapshotNames.JobLabel}={name}", token))
+            V1Pod? current = (await client.ListAsync<V1Pod>(space, $"{SnapshotNames.JobLabel}={name}", token))
                 .Where(pod => pod.IsOwnedBy(job) && pod.DeletionTimestamp() is null)
-                .Where(pod => JobResult.EvictionOf(pod) is null).Select(ResultOf).FirstOrDefault();
-            if (clock.GetUtcNow() >= ObservedStateReader.TimeOf(job.CreationTimestamp()).AddSeconds(DeadlineSeconds))
+                .FirstOrDefault(pod => JobResult.EvictionOf(pod) is null);
+            Result? result = current is null ? null : ResultOf(current);
+            if (IsLate(job, current, clock.GetUtcNow()))
                 result ??= new Result(HasPassed: false);
             if (result is not null)
                 await client.DeleteAsync(job, "Background", token);
@@ -86,13 +87,22 @@ public sealed class RolloutCheck
         }
     }
 
+    private static bool IsLate(V1Job job, V1Pod? pod, DateTimeOffset now)
+    {
+        if (pod is not null && StateOf(pod)?.Running is { } running)
+            return JobDeadline.FindOverrun(job, running.StartedAt, now) is not null;
+        return now - ObservedStateReader.TimeOf(job.CreationTimestamp()) >= JobDeadline.ShortStartMax;
+    }
+
+    private static V1ContainerState? StateOf(V1Pod pod) =>
+        pod.Status.ContainerStatuses?.FirstOrDefault(each => each.Name == MemberPod.Container)?.State;
+
     private static Result? ResultOf(V1Pod pod)
     {
         ObservedPod found = ObservedStateReader.Read(pod, pod.Name(), "");
         if (found.Trouble is PodProblem.Crashing or PodProblem.ImageMissing)
             return new Result(HasPassed: false, found.ProblemText);
-        return pod.Status.ContainerStatuses?.FirstOrDefault(each => each.Name == MemberPod.Container)
-            ?.State?.Terminated is { } ended ? new Result(ended.ExitCode == 0) : null;
+        return StateOf(pod)?.Terminated is { } ended ? new Result(ended.ExitCode == 0) : null;
     }
 
     internal static V1Job JobOf(ClusterLayout layout, string template)
@@ -102,7 +112,8 @@ public sealed class RolloutCheck
             layout, layout.Cluster, $"{layout.Name}-flags-{template[..8]}", member.ServiceAccountName);
 
         // Kubernetes removes a Job that a later change of the spec has left behind.
-        (job.Spec.ActiveDeadlineSeconds, job.Spec.TtlSecondsAfterFinished) = (DeadlineSeconds, DeadlineSeconds);
+        JobDeadline.Set(job, JobDeadline.ShortStartMax, RunMax);
+        job.Spec.TtlSecondsAfterFinished = (int)RunMax.TotalSeconds;
         job.Spec.Template.Spec.ImagePullSecrets = member.ImagePullSecrets;
         (V1Container check, V1Container node) = (job.Spec.Template.Spec.Containers[0], member.Containers[0]);
         (check.Name, check.Image, check.ImagePullPolicy) = (node.Name, node.Image, node.ImagePullPolicy);

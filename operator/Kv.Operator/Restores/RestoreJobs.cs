@@ -83,7 +83,7 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
             return new JobState.Running("");
         }
 
-        V1JobCondition? failure = await _runner.FailIfIdleAsync(job, result, JobDeadline.IdleMax, cancellationToken);
+        V1JobCondition? failure = await _runner.EndIfLateAsync(job, result, JobDeadline.IdleMax, cancellationToken);
         TimeSpan? waited = clock.GetUtcNow().UtcDateTime - (result.AttemptSince ?? job.CreationTimestamp());
         bool isStuck = result.Trouble is not null && waited >= (result.HasPods ? StartMax : RejectionMax);
         return failure is not null || result.HasEnded || isStuck || SnapshotJob.IsComplete(job)
@@ -109,7 +109,8 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
     {
         V1Job job = BackupJob.Build(context.Layout, context.Restore, NameOf(context, member), serviceAccount);
         job.SetLabel(Label, context.Restore.Uid());
-        job.Spec.ActiveDeadlineSeconds = JobDeadline.SecondsOf(job, context.Layout.Cluster, LeastDeadline);
+        JobDeadline.SetForData(job, context.Layout.Cluster, LeastDeadline);
+        BackupJob.KeepNode(job);
         job.Spec.TtlSecondsAfterFinished = TtlSeconds;
         V1PodSpec pod = job.Spec.Template.Spec!;
         pod.Containers![0].Args = arguments;

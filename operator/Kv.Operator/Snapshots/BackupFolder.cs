@@ -9,10 +9,10 @@ namespace Kv.Operator.Snapshots;
 /// KvCluster.</summary>
 internal sealed record BackupFolder(ClusterLayout Layout, SnapshotDestination Destination)
 {
-    /// <summary>Short, because a new cluster's first scheduled snapshot waits for a listing.</summary>
-    private const int DeadlineSeconds = 180;
-
     private const int TtlSeconds = 300;
+
+    /// <summary>This limit is short, because a new cluster's first scheduled snapshot waits for a listing.</summary>
+    private static readonly TimeSpan RunMax = TimeSpan.FromMinutes(3);
 
     /// <summary>Null to use the service account of the cluster's snapshot Jobs.</summary>
     public string? ServiceAccountName { get; init; }
@@ -33,7 +33,8 @@ internal sealed record BackupFolder(ClusterLayout Layout, SnapshotDestination De
     public V1Job Job(string what, string[] arguments)
     {
         V1Job job = BackupJob.Build(Layout, Layout.Cluster, JobName(what), ServiceAccountName);
-        (job.Spec.ActiveDeadlineSeconds, job.Spec.TtlSecondsAfterFinished) = (DeadlineSeconds, TtlSeconds);
+        JobDeadline.Set(job, JobDeadline.ShortStartMax, RunMax);
+        job.Spec.TtlSecondsAfterFinished = TtlSeconds;
         AddCommand(job.Spec.Template, arguments);
         return job;
     }

@@ -21,10 +21,8 @@ internal static class BackupJob
         var label = new ToolLabel(SnapshotNames.JobLabel, name);
         V1PodTemplateSpec template = ToolPod.Template(layout, label, serviceAccount);
 
-        // Node autoscalers wait for a Job, even if they may evict members. Each Job's deadline limits that wait.
-        template.Metadata.Annotations ??= new Dictionary<string, string>();
-        template.Metadata.Annotations["cluster-autoscaler.kubernetes.io/safe-to-evict"] = "false";
-        template.Metadata.Annotations["karpenter.sh/do-not-disrupt"] = "true";
+        // Karpenter waits for a Job before it consolidates the Job's node. The Job's deadline limits that wait.
+        AnnotateUnlessSet(template, ToolPodRules.DoNotDisrupt, "true");
         return new V1Job
         {
             Metadata = new V1ObjectMeta
@@ -47,5 +45,17 @@ internal static class BackupJob
                 Template = template,
             },
         };
+    }
+
+    /// <summary>Makes the cluster autoscaler wait for a Job whose work grows with the data. A short Job does not ask
+    /// for that, because it is cheap to repeat, and because GKE Autopilot starts a special node for each pod that asks.
+    /// </summary>
+    public static void KeepNode(V1Job job) => AnnotateUnlessSet(job.Spec.Template, ToolPodRules.SafeToEvict, "false");
+
+    /// <summary>The template already has the annotations of spec.podMetadata, and the user's choice wins.</summary>
+    private static void AnnotateUnlessSet(V1PodTemplateSpec template, string key, string value)
+    {
+        template.Metadata.Annotations ??= new Dictionary<string, string>();
+        template.Metadata.Annotations.TryAdd(key, value);
     }
 }

@@ -134,7 +134,7 @@ internal sealed class DeletionWithFinalizer(
             return await RemoveFinalizerAsync(snapshot, cancellationToken);
         }
 
-        if (SnapshotJob.FailureOf(job) is not { } failed)
+        if (_jobs.FailureOf(job, answer) is not { } failed)
         {
             await _jobs.RetryAsync(answer, cancellationToken);
             return answer.Trouble is { } trouble

@@ -54,7 +54,7 @@ public sealed class DeletionWithoutFinalizer(
         {
             events.Publish(snapshot, isWarning: false, "SnapshotDeleted", $"The snapshot was deleted: {location}");
         }
-        else if (SnapshotJob.FailureOf(job) is { } failed)
+        else if (_jobs.FailureOf(job, answer) is { } failed)
         {
             events.Publish(snapshot, isWarning: true, "DeletionFailed",
                 $"The snapshot could not be deleted: {answer.Trouble ?? failed.Message}. " +

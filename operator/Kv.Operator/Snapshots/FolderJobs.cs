@@ -55,7 +55,8 @@ internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
         JobResult answer = await _jobs.ReadAsync(job, cancellationToken);
         if (await _jobs.DropIfStuckAsync(job, answer, layout, cancellationToken))
             return new FolderOutcome();
-        V1JobCondition? failed = await _jobs.FailIfIdleAsync(job, answer, JobDeadline.IdleMax, cancellationToken);
+        V1JobCondition? failed = _jobs.FailureOf(job, answer);
+        failed ??= await _jobs.FailIfIdleAsync(job, answer, JobDeadline.IdleMax, cancellationToken);
         if (answer.Output is not null || (failed is null && !SnapshotJob.IsComplete(job) && !answer.HasEnded))
         {
             string? delay = answer.HasStarted ? null : answer.Trouble;

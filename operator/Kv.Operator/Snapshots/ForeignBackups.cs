@@ -40,6 +40,11 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
                 (layout.RestoredFrom is null && SnapshotLineage.WasFormedBy(layout, layout.Uid)));
     }
 
+    /// <summary>Whether the search for another cluster's snapshots is due, but has failed or has not finished. Such a
+    /// search says nothing about the folder.</summary>
+    public static bool IsUnknown(ClusterLayout layout) =>
+        IsUndecided(layout) || ConditionOf(layout.Cluster)?.Status == "Unknown";
+
     /// <param name="status">Updated with the time and the destination of the last check.</param>
     public async Task<DestinationCheck> CheckAsync(
         ClusterLayout layout, DestinationState target, KvScheduleStatus status, CancellationToken cancellationToken)
@@ -74,7 +79,7 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
         if (await client.GetAsync<V1Job>(
             folder.JobName(jobName), layout.Namespace, cancellationToken) is { } running)
         {
-            return await ReadAsync(cluster, folder, running, cancellationToken) ?? waiting;
+            return await ReadAsync(folder, running, cancellationToken) ?? waiting;
         }
 
         if (await FindObjectsAsync(cluster, folder, cancellationToken) is { } found)
@@ -89,10 +94,12 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
             : waiting;
     }
 
-    private async Task<DestinationCheck?> ReadAsync(
-        V1KvCluster cluster, BackupFolder folder, V1Job job, CancellationToken cancellationToken)
+    private async Task<DestinationCheck?> ReadAsync(BackupFolder folder, V1Job job, CancellationToken cancellationToken)
     {
+        V1KvCluster cluster = folder.Layout.Cluster;
         JobResult answer = await _jobs.ReadAsync(job, cancellationToken);
+        if (await _jobs.DropIfStuckAsync(job, answer, folder.Layout, cancellationToken))
+            return null;
         if (JobResult.Parse<Listing>(answer.Output) is { } listing)
         {
             string url = folder.Url;
@@ -103,7 +110,7 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
         }
 
         // The first scheduled snapshot waits for the result, so a failed attempt is not retried.
-        V1JobCondition? failed = SnapshotJob.FailureOf(job);
+        V1JobCondition? failed = _jobs.FailureOf(job, answer);
         if (failed is null && !SnapshotJob.IsComplete(job) && !answer.HasEnded)
             return null;
         string cause = answer.HasEnded && answer.Failure is null

@@ -27,6 +27,9 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
     /// <summary>Since when none of the Job's containers has run; null while one runs.</summary>
     public DateTime? IdleSince { get; private init; }
 
+    /// <summary>When the container that runs now has started; null if none runs.</summary>
+    public DateTime? RunningSince { get; private init; }
+
     /// <summary>The message of the container that succeeded; null if none has.</summary>
     public string? Output { get; private init; }
 
@@ -73,6 +76,8 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
             Output = succeeded is null ? null : StateOf(succeeded)!.Terminated!.Message,
             AttemptSince = own.Max(pod => EvictionOf(pod)?.LastTransitionTime ?? pod.CreationTimestamp()),
             IdleSince = IdleSinceOf(job, own),
+            RunningSince = own.Where(pod => pod.DeletionTimestamp() is null)
+                .Max(pod => StateOf(pod)?.Running?.StartedAt),
             HasEnded = counted.Any(pod => StateOf(pod)?.Terminated is not null),
             Failure = error?.FailureOf(job),
             OtherOwner = error?.OtherOwner(),

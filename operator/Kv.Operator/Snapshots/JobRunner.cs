@@ -121,6 +121,24 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
         return isStuck;
     }
 
+    /// <summary>Finds out whether Kubernetes has failed the Job, or whether its container has run for too long. The Job
+    /// stays, so that a caller that would otherwise start it again at once keeps seeing the failure.</summary>
+    /// <returns>Null if the Job has not failed.</returns>
+    public V1JobCondition? FailureOf(V1Job job, JobResult answer) =>
+        SnapshotJob.FailureOf(job) ?? JobDeadline.FindOverrun(job, answer.RunningSince, clock.GetUtcNow());
+
+    /// <summary>Deletes a Job whose container has run for too long, or has not started in time. This is for callers
+    /// that report a final failure, after which the Job must not go on writing.</summary>
+    /// <returns>Why the Job has failed, in one of these ways or in another; null if it has not.</returns>
+    public async Task<V1JobCondition?> EndIfLateAsync(
+        V1Job job, JobResult answer, TimeSpan idleMax, CancellationToken cancellationToken)
+    {
+        if (JobDeadline.FindOverrun(job, answer.RunningSince, clock.GetUtcNow()) is not { } overrun)
+            return await FailIfIdleAsync(job, answer, idleMax, cancellationToken);
+        await client.DeleteAsync(job, "Background", cancellationToken);
+        return overrun;
+    }
+
     /// <summary>Deletes a Job that has had no running container for too long. Its deadline allows for a large
     /// database, and would end it much later.</summary>
     /// <returns>Why the Job has failed, in this way or in another; null if it has not.</returns>

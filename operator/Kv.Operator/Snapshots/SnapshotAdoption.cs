@@ -100,7 +100,7 @@ internal sealed class SnapshotAdoption(
     {
         JobResult answer = await _jobs.ReadAsync(job, cancellationToken);
         V1JobCondition? failed =
-            await _jobs.FailIfIdleAsync(job, answer, SnapshotJob.DeadlineOf(snapshot), cancellationToken);
+            await _jobs.EndIfLateAsync(job, answer, SnapshotJob.DeadlineOf(snapshot), cancellationToken);
         if (answer.Revision is not null)
         {
             string message = $"The existing snapshot of revision {answer.Revision} is verified.";

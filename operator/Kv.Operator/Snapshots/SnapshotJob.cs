@@ -33,7 +33,7 @@ public static class SnapshotJob
         var site = SnapshotStorage.Of(snapshot);
         string members = string.Join(',', ReadyMembers(layout.Cluster).Select(layout.ClientUrlOf));
         V1Job job = Make(snapshot, layout, site, SnapshotNames.TakeJobOf(snapshot));
-        job.Spec.ActiveDeadlineSeconds = SecondsFor(job, snapshot, layout);
+        AllowForData(job, snapshot, layout);
         job.Spec.TtlSecondsAfterFinished = TakenTtlSeconds;
         V1Container container = job.Spec.Template.Spec!.Containers![0];
         container.Args =
@@ -81,7 +81,7 @@ public static class SnapshotJob
     {
         (SnapshotStorage site, SnapshotStorage source) = (SnapshotStorage.Of(copy), SnapshotStorage.Of(original));
         V1Job job = Make(copy, layout, site, SnapshotNames.TakeJobOf(copy));
-        job.Spec.ActiveDeadlineSeconds = SecondsFor(job, copy, layout);
+        AllowForData(job, copy, layout);
         job.Spec.TtlSecondsAfterFinished = TakenTtlSeconds;
         source.AddTo(job.Spec.Template, SourceFolder, "FROM_");
         job.Spec.Template.Spec!.Containers![0].Args =
@@ -96,7 +96,7 @@ public static class SnapshotJob
     {
         var site = SnapshotStorage.Of(snapshot);
         V1Job job = Make(snapshot, layout, site, SnapshotNames.DeleteJobOf(snapshot));
-        job.Spec.ActiveDeadlineSeconds = (long)DefaultDeadline.TotalSeconds;
+        JobDeadline.Set(job, JobDeadline.ShortStartMax, runMax: DefaultDeadline);
         job.Spec.TtlSecondsAfterFinished = DeletedTtlSeconds;
         V1Container container = job.Spec.Template.Spec!.Containers![0];
         container.Args = ["snapshot", "delete", $"--at={site.Url}", .. Told(snapshot, site)];
@@ -109,7 +109,7 @@ public static class SnapshotJob
     {
         var site = SnapshotStorage.Of(snapshot);
         V1Job job = Make(snapshot, layout, site, SnapshotNames.CheckJobOf(snapshot));
-        job.Spec.ActiveDeadlineSeconds = SecondsFor(job, snapshot, layout);
+        AllowForData(job, snapshot, layout);
         job.Spec.TtlSecondsAfterFinished = TakenTtlSeconds;
         V1Container container = job.Spec.Template.Spec.Containers[0];
         if (JobImages.HasVerifyCommand(container.Image))
@@ -149,9 +149,15 @@ public static class SnapshotJob
         _ => layout.UserTlsSecret,
     };
 
-    private static long SecondsFor(V1Job job, V1KvSnapshot snapshot, ClusterLayout layout) =>
-        (long?)DurationText.Parse(snapshot.Spec.Deadline)?.TotalSeconds ??
-        JobDeadline.SecondsOf(job, layout.Cluster, DefaultDeadline);
+    /// <summary>Gives a Job that reads a whole snapshot the time for that, and keeps its node meanwhile.</summary>
+    private static void AllowForData(V1Job job, V1KvSnapshot snapshot, ClusterLayout layout)
+    {
+        BackupJob.KeepNode(job);
+        if (DurationText.Parse(snapshot.Spec.Deadline) is { } deadline)
+            JobDeadline.Set(job, startMax: deadline, runMax: deadline);
+        else
+            JobDeadline.SetForData(job, layout.Cluster, DefaultDeadline);
+    }
 
     // Otherwise the command keeps such a file but fails, because earlier operators take each result as verified.
     private static void AcceptUnconfirmed(V1Job job) => job.Spec.Template.Spec.Containers[0].Env.Add(

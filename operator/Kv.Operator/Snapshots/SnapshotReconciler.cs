@@ -27,6 +27,7 @@ public sealed class SnapshotReconciler(
     private readonly SnapshotPrerequisites _obstacles = new(client);
     private readonly DeletionWithFinalizer _removal = new(client, events, defaults, clock);
     private readonly AutomaticRuns _runs = new(client, events);
+    private readonly SnapshotFolders _folders = new(client);
     private readonly JobRunner _jobs = new(client, clock);
     private readonly SnapshotStatusWriter _writer = new(client, events, clock);
 
@@ -141,7 +142,7 @@ public sealed class SnapshotReconciler(
         if (snapshot.Spec.CopyOf is not null && original is null)
             return Soon;
         string? location = original is null
-            ? await SeparateLocationAsync(snapshot, layout, cancellationToken)
+            ? await _folders.FindSeparateLocationAsync(snapshot, layout, cancellationToken)
             : ScheduledCopies.LocationOf(snapshot, original);
         if (original is not null)
             original = await BucketCredentials.RenewAsync(client, original, reader: null, cancellationToken);
@@ -192,7 +193,7 @@ public sealed class SnapshotReconciler(
         if (answer.OtherOwner is { } owner)
             return await ResolveCollisionAsync(snapshot, cluster, job, owner, cancellationToken);
         string? trouble = answer.Trouble ?? (answer.HasPods ? null : snapshot.Status?.JobProblem);
-        if (await _jobs.FailIfIdleAsync(job, answer, SnapshotJob.DeadlineOf(snapshot), cancellationToken) is { } failed)
+        if (await _jobs.EndIfLateAsync(job, answer, SnapshotJob.DeadlineOf(snapshot), cancellationToken) is { } failed)
         {
             string reason = failed.Reason == "DeadlineExceeded" ? "DeadlineExceeded" : "JobFailed";
             string why = trouble ?? failed.Message ?? "its Job reported no reason";
@@ -277,22 +278,5 @@ public sealed class SnapshotReconciler(
         if (SnapshotLineage.IsOf(snapshot, layout))
             status.ClusterId ??= layout.Cluster.Status?.ClusterId;
         await _writer.WriteAsync(snapshot, status, cancellationToken);
-    }
-
-    /// <summary>Keeps an automatic snapshot out of a folder that holds another cluster's backups, where it would be the
-    /// newest file. Earlier snapshots show the choice if the cluster's status was lost.</summary>
-    /// <returns>Null for the usual location.</returns>
-    private async Task<string?> SeparateLocationAsync(
-        V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken)
-    {
-        string? name = snapshot.GetLabel(SnapshotNames.ScheduleLabel) ?? snapshot.GetLabel(SnapshotNames.UpgradeLabel);
-        if (name is null || snapshot.Status?.StartedAt is not null)
-            return null;
-        string id = layout.Cluster.Status.ClusterId!;
-        bool isSeparate = ForeignBackups.ConditionOf(layout.Cluster)?.Status == "True" ||
-            (await client.ListAsync<V1KvSnapshot>(
-                layout.Namespace, $"{SnapshotNames.ScheduleLabel}={name}", cancellationToken))
-            .Any(each => each.Status?.Location == SnapshotStorage.SeparateLocationOf(each, id));
-        return isSeparate ? SnapshotStorage.SeparateLocationOf(snapshot, id) : null;
     }
 }

@@ -12,6 +12,13 @@ internal static class ToolPodRules
     /// <summary>The label that keeps an object from Velero. A restored tool would run again.</summary>
     public const string NoBackup = "velero.io/exclude-from-backup";
 
+    /// <summary>With the value "false", this annotation keeps the cluster autoscaler from removing a pod's node.
+    /// </summary>
+    public const string SafeToEvict = "cluster-autoscaler.kubernetes.io/safe-to-evict";
+
+    /// <summary>With the value "true", this annotation keeps Karpenter from removing a pod's node.</summary>
+    public const string DoNotDisrupt = "karpenter.sh/do-not-disrupt";
+
     /// <param name="pod">A pod, or a Job's template for one.</param>
     /// <param name="userAnnotations">From spec.podMetadata. Those of a running pod would not do, because a sidecar's
     /// injector skips a pod that has its mark.</param>

@@ -99,13 +99,13 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
         JsonObject labels = archiver.At("metadata.labels")!.DeepClone().AsObject();
         labels.Remove("kvoperator.io/archiver");
         JsonObject metadata = JsonPaths.Nest("labels", labels);
-        metadata["annotations"] = new JsonObject
-        {
-            ["cluster-autoscaler.kubernetes.io/safe-to-evict"] = "false",
-            ["karpenter.sh/do-not-disrupt"] = "true",
-        };
         var template = new JsonObject { ["metadata"] = metadata, ["spec"] = pod };
         ToolPodRules.Apply(template, cluster.PodAnnotations());
+
+        // A replay can take hours, so node autoscalers should wait for it, unless spec.podMetadata says otherwise.
+        JsonNode annotations = metadata["annotations"] ??= new JsonObject();
+        annotations[ToolPodRules.SafeToEvict] ??= "false";
+        annotations[ToolPodRules.DoNotDisrupt] ??= "true";
         return new JsonObject
         {
             ["apiVersion"] = "batch/v1",

@@ -4,6 +4,7 @@ using Kv.Operator.Api;
 using Kv.Operator.Archives;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
+using Kv.Operator.Reconciling;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Tests.Reconciling;
 using Kv.Testing;
@@ -15,6 +16,7 @@ namespace Kv.Operator.Tests.Objects;
 public sealed class BackupPodTests
 {
     private const string SafeToEvict = "cluster-autoscaler.kubernetes.io/safe-to-evict";
+    private const string DoNotDisrupt = "karpenter.sh/do-not-disrupt";
 
     private readonly V1KvCluster _cluster = GoldenTests.Layout("small").Cluster;
 
@@ -23,6 +25,14 @@ public sealed class BackupPodTests
     private ClusterLayout Layout => new(_cluster, new OperatorDefaults());
 
     private V1PodTemplateSpec Job => BackupJob.Build(Layout, _cluster, "job", null).Spec.Template;
+
+    private static V1KvSnapshot Snapshot => new()
+    {
+        Metadata = new V1ObjectMeta { Name = "one", NamespaceProperty = "default", Uid = "u-2" },
+        Spec = new KvSnapshotSpec { Cluster = "demo", Destination = SnapshotHarness.ToS3() },
+    };
+
+    private V1PodTemplateSpec SnapshotPod => SnapshotJob.Take(Snapshot, Layout).Spec.Template;
 
     private string Archiver => KubernetesJson.Serialize(ArchiverPod.Build(Layout));
 
@@ -58,14 +68,35 @@ public sealed class BackupPodTests
     }
 
     [Fact]
-    public void Autoscalers_wait_for_a_Job_but_not_for_the_archiver()
+    public void Autoscalers_wait_for_a_snapshot_but_not_for_the_archiver()
     {
-        _cluster.Spec.PodMetadata = new() { Annotations = new Dictionary<string, string> { [SafeToEvict] = "true" } };
+        Assert.Equal("false", SnapshotPod.Metadata.Annotations[SafeToEvict]);
+        Assert.Equal("true", SnapshotPod.Metadata.Annotations[DoNotDisrupt]);
+        Assert.DoesNotContain(SafeToEvict, Archiver, StringComparison.Ordinal);
+        Assert.DoesNotContain(DoNotDisrupt, Archiver, StringComparison.Ordinal);
+    }
 
-        Assert.Equal("false", Job.Metadata.Annotations[SafeToEvict]);
-        Assert.Equal("true", Job.Metadata.Annotations["karpenter.sh/do-not-disrupt"]);
+    [Fact]
+    public void A_short_Job_does_not_ask_for_the_special_node_of_Autopilot()
+    {
+        V1Job[] jobs =
+        [
+            new BackupFolder(Layout, SnapshotHarness.ToS3()).SnapshotCommand("list", "latest"),
+            SnapshotJob.Delete(Snapshot, Layout),
+            RolloutCheck.JobOf(Layout, "0123456789"),
+        ];
+
+        Assert.All(jobs, job => Assert.DoesNotContain(SafeToEvict, job.Spec.Template.Metadata.Annotations.Keys));
+    }
+
+    [Fact]
+    public void The_annotations_of_the_user_win_over_those_for_autoscalers()
+    {
+        var annotations = new Dictionary<string, string> { [SafeToEvict] = "true", [DoNotDisrupt] = "false" };
+        _cluster.Spec.PodMetadata = new() { Annotations = annotations };
+
+        Assert.Equal(annotations, SnapshotPod.Metadata.Annotations);
         Assert.Equal("true", ArchiverPod.Build(Layout).GetAnnotation(SafeToEvict));
-        Assert.DoesNotContain("karpenter", Archiver, StringComparison.Ordinal);
     }
 
     [Fact]

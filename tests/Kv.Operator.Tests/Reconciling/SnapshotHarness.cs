@@ -187,6 +187,14 @@ internal sealed class SnapshotHarness : IDisposable
         }
     }
 
+    /// <summary>Starts the containers that could not start. They then run without an end.</summary>
+    public void StartContainers()
+    {
+        var running = new V1ContainerState { Running = new() { StartedAt = Clock.GetUtcNow().UtcDateTime } };
+        foreach (V1Pod pod in Api.All<V1Pod>().Where(pod => pod.Status.ContainerStatuses[0].State.Waiting is not null))
+            Api.Change<V1Pod>(pod.Name(), changed => changed.Status.ContainerStatuses[0].State = running);
+    }
+
     /// <summary>Deletes a KvSnapshot as a user would.</summary>
     public void Delete(string name)
     {

@@ -48,7 +48,7 @@ public sealed class ArchiveReconcilerTests
 
         V1JobSpec trial = Assert.Single(site.World.Ran).Spec;
         Assert.Equal(admitted, Of(trial.Template.Spec));
-        Assert.InRange(trial.ActiveDeadlineSeconds ?? 0, (12 * 3600) + 4096, 7 * 86_400);
+        Assert.InRange(trial.ActiveDeadlineSeconds ?? 0, (13 * 3600) + 4096, 3600 + (7 * 86_400));
 
         static string Of(V1PodSpec pod) => string.Join(
             '/',

@@ -13,6 +13,9 @@ public sealed class ForeignBackupTests : IAsyncLifetime
 
     private V1Condition? Condition => _harness.ConditionOf("ForeignBackups");
 
+    private bool IsNewestInSubfolder =>
+        _harness.Written[^1].Contains($"/{_harness.Cluster.Status.ClusterId}/", StringComparison.Ordinal);
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -70,7 +73,48 @@ public sealed class ForeignBackupTests : IAsyncLifetime
 
         Assert.Equal(("Unknown", "CheckFailed"), (Condition!.Status, Condition.Reason));
         Assert.Equal("Recent", _harness.ConditionOf("BackupReady")!.Reason);
+        Assert.True(IsNewestInSubfolder);
         Assert.DoesNotContain(_harness.Api.All<V1Job>(), job => job.Name().EndsWith("-list", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_search_gets_its_three_minutes_after_a_slow_node_and_never_counts_as_none_found()
+    {
+        _harness.CannotStart = pod => pod.Containers[0].Args[1] == "latest";
+        StartEmpty(areObjectsLeft: false);
+        int earlier = _harness.Written.Count;
+        await _harness.StepAsync();
+        _harness.Clock.Advance(TimeSpan.FromMinutes(14));
+        _harness.StartContainers();
+
+        _harness.Clock.Advance(TimeSpan.FromMinutes(2));
+        await _harness.StepAsync();
+        V1Job search = _harness.Api.All<V1Job>().Single(job => job.Name().EndsWith("-list", StringComparison.Ordinal));
+        Assert.Equal((15 + 3) * 60, search.Spec.ActiveDeadlineSeconds);
+        Assert.Equal(earlier, _harness.Written.Count);
+
+        _harness.Clock.Advance(TimeSpan.FromMinutes(1));
+        await _harness.StepAsync();
+        Assert.Equal(("Unknown", "CheckFailed"), (Condition!.Status, Condition.Reason));
+        Assert.Contains("did not finish within 180 seconds", Condition.Message, StringComparison.Ordinal);
+        Assert.True(IsNewestInSubfolder);
+    }
+
+    [Fact]
+    public async Task A_cluster_that_already_uses_the_usual_folder_stays_there_if_a_later_search_fails()
+    {
+        _harness.HasEarlierImage = true;
+        _harness.Api.Change<V1KvCluster>("demo", cluster =>
+        {
+            V1Condition known = cluster.Status.Conditions!.Single(each => each.Type == "ForeignBackups");
+            (known.Status, known.Reason) = ("Unknown", "CheckFailed");
+        });
+        int earlier = _harness.Written.Count;
+
+        await _harness.HoursAsync(1);
+
+        Assert.Equal(("CheckFailed", earlier + 1), (Condition!.Reason, _harness.Written.Count));
+        Assert.False(IsNewestInSubfolder);
     }
 
     [Fact]

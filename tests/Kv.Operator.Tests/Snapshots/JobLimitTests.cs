@@ -19,11 +19,11 @@ public sealed class JobLimitTests : IDisposable
     }
 
     [Theory]
-    [InlineData(null, null, 7 * 86_400)]
-    [InlineData("10.4.0", null, 3600 + 8192)]
-    [InlineData("latest", null, 3600 + 8192)]
-    [InlineData(null, "90m", 5400)]
-    public async Task The_deadline_is_the_users_or_else_allows_for_the_data(string? tag, string? given, long seconds)
+    [InlineData(null, null, 3600 + (7 * 86_400))]
+    [InlineData("10.4.0", null, 3600 + 3600 + 8192)]
+    [InlineData("latest", null, 3600 + 3600 + 8192)]
+    [InlineData(null, "90m", 5400 + 5400)]
+    public async Task The_deadline_allows_for_the_start_and_then_for_the_run(string? tag, string? given, long seconds)
     {
         tag ??= Releases.Current;
         _world.Api.Change<V1KvSnapshot>("one", snapshot => snapshot.Spec.Deadline = given);
@@ -84,6 +84,21 @@ public sealed class JobLimitTests : IDisposable
 
         Assert.Equal("Running", await PhaseAfterAsync(minutes: 58));
         Assert.Equal("Failed", await PhaseAfterAsync(minutes: 3));
+    }
+
+    [Fact]
+    public async Task The_deadline_of_the_user_counts_from_the_start_of_the_container()
+    {
+        _world.Api.Change<V1KvSnapshot>("one", snapshot => snapshot.Spec.Deadline = "10m");
+        await _world.StepAsync();
+        Assert.Equal("Running", await PhaseAfterAsync(minutes: 8));
+        _world.StartContainers();
+
+        Assert.Equal("Running", await PhaseAfterAsync(minutes: 9));
+        Assert.Equal("Failed", await PhaseAfterAsync(minutes: 1));
+        Assert.Equal("DeadlineExceeded", SnapshotReport.ReasonOf(_world.Only));
+        Assert.Contains("did not finish within 600 seconds", _world.Only.Status.Message, StringComparison.Ordinal);
+        Assert.Empty(_world.Api.All<V1Job>());
     }
 
     [Fact]

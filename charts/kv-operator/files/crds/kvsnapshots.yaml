@@ -68,7 +68,7 @@ spec:
                 maxLength: 253
                 pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
               deadline:
-                description: Time limit for taking the snapshot, such as 90m, 2h or 1d. By default, it has 1h to start, and then as long as its size needs.
+                description: Time limit for taking the snapshot, such as 90m, 2h or 1d. The snapshot may wait this long to start, and then run this long. By default, it has 1h to start, and then as long as its size needs.
                 type: string
                 minLength: 2
                 maxLength: 8
