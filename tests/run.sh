@@ -2,7 +2,7 @@
 # Builds and runs the tests, in phases. The first phase that fails ends the run.
 #
 #   tests/run.sh                  the quick tier, as in "dotnet test"; needs only the .NET SDK, and no root
-#   tests/run.sh --gate           the gate, which every change must pass; continuous integration runs this
+#   tests/run.sh --gate           the gate, which every change must pass
 #   tests/run.sh --all            every phase
 #   tests/run.sh --phase A,B      the named phases; --list shows them all
 #   tests/run.sh --failed         the tests and checks that have failed in this checkout, and not passed since
@@ -16,6 +16,7 @@
 #
 #   --keep-going                  runs the later phases after a failure
 #   --fresh-seeds                 gives seeded tests new seeds
+#   --quick-reports FOLDER        counts the reports of a "dotnet test" instead of running the quick tier; see .ci/run
 #
 # Tests of whole programs need Debian, root and micromamba, and install missing packages.
 # The last line of output counts test methods. The exit code is not 0 if anything failed.
@@ -35,6 +36,7 @@ hang_seconds=${KV_HANG_SECONDS:-1200} # a test that takes this long counts as hu
 project_seconds_max=5400              # the limit for a whole test program
 wrap=()                               # the command that wraps each test program
 mode=                                 # quick, gate, all, phase or failed
+quick_reports=                        # the folder with the reports of "dotnet test", if that has run the quick tier
 keep_going=no
 plan=()     # the phases to run
 patterns=() # a test runs if its full name matches one of these
@@ -70,6 +72,11 @@ parse_arguments() {
                 shift
                 ;;
             --keep-going) keep_going=yes ;;
+            --quick-reports)
+                [ -f "${2:-}/exit-code" ] || refuse "--quick-reports needs the folder that .ci/run writes."
+                quick_reports=$2
+                shift
+                ;;
             # Tests multiply a seed by up to 1,000, and the product must fit in 32 bits.
             --fresh-seeds) export KV_FIRST_SEED=$(((RANDOM * 32768 + RANDOM) % 1000000 + 2000)) ;;
             --list) echo "$phase_table"; exit ;;
@@ -122,6 +129,8 @@ claim_checkout() {
 run_plan() {
     local phase
     [ "$mode" = failed ] || ! is_whole || for phase in "${plan[@]}"; do touch "$failures/$phase.unreached"; done
+    [ -z "$quick_reports" ] || count_quick_reports
+    [[ $keep_going == yes || ${#failed_names[@]} == 0 ]] || return 0
     for phase in "${plan[@]}"; do
         if [ "$mode" = failed ]; then repeat_failures; else run_phase; fi
         [[ $keep_going == yes || ${#failed_names[@]} == 0 ]] || return 0

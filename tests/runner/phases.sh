@@ -56,6 +56,7 @@ choose_programs() { # PROJECT FILTER...
     [[ $phase == more-* ]] || return 0
     need more_tools || return
     [[ ${chosen[*]} != *.ReleaseFolderTests.* ]] || need release_folder || return
+    [[ ${chosen[*]} != *.LaptopTests.* ]] || need docker_images || return
     [[ ${chosen[*]} == *.EarlierReleases.* ]] || return 0
     # No test runs the programs of the first two releases.
     for commit in $(tail -n +3 tests/releases.txt); do need release "$commit" || return; done
@@ -92,7 +93,7 @@ phase_advisories() { check bash release/audit.sh; }
 
 phase_analyzers() { check build KvOperator.sln -p:RunAnalyzers=true && provided["build KvOperator.sln"]=0; }
 
-phase_source() { run_in_process -trait Reads=source; }
+phase_source() { [ -n "$quick_reports" ] || run_in_process -trait Reads=source; }
 
 phase_workflows() { wants_checks && need tools && check actionlint; }
 
@@ -108,7 +109,7 @@ phase_quick() {
 
     # Much of this build uses one core, and the quick tier does not depend on the machine's speed.
     ! is_whole_gate || start_images
-    run_in_process "${in_gate[@]}" -trait Tier=quick -trait- Reads=source
+    [ -n "$quick_reports" ] || run_in_process "${in_gate[@]}" -trait Tier=quick -trait- Reads=source
 }
 
 phase_crashes() { KV_FEW_SEEDS=1 run_in_process -class "$crash_tests"; }

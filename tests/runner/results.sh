@@ -132,6 +132,22 @@ run_tests() { # PROJECT FILTER...
     count_results "$report" "$1"
 }
 
+# "dotnet test" writes a report for each test program, but has only one exit code for all of them.
+count_quick_reports() {
+    local file project report
+    for file in "$quick_reports"/*.xunit; do
+        [ -f "$file" ] || continue
+        grep -aq '<test ' "$file" || continue # a project without quick tests
+        project=$(grep -aoE -m 1 'Kv\.[A-Za-z]+\.Tests\.dll' "$file" | head -n 1)
+        report=$scratch/$((++run_count))-${project%.dll}
+        cp "$file" "$report.xml"
+        : > "$report.out"
+        echo 0 > "$report.code"
+        count_results "$report" "${project%.dll}"
+    done
+    [ "$(< "$quick_reports/exit-code")" = 0 ] || fail "dotnet test"
+}
+
 names_with() { # OUTCOME
     local name
     for name in "${!outcomes[@]}"; do
