@@ -15,6 +15,10 @@ internal static class CommandTable
     private static readonly Verification LostLog = Verification.Test(
         "Kv.Interop.Tests/Clusters/LostLogTests.cs", "Etcd_refuses_a_log_that_was_declared_lost_until_it_is_accepted");
 
+    private static readonly Verification OnLaptop = Verification.Test(
+        "Kv.Operator.Tests/Delivery/LaptopTests.cs",
+        "Docker_alone_leads_to_a_production_cluster_with_a_verified_backup");
+
     public static IReadOnlyList<(string Begins, Verification Verification)> Lines { get; } =
     [
         .. TaskPageTable.Lines,
@@ -30,9 +34,12 @@ internal static class CommandTable
             "Kv.Operator.Tests/Delivery/ReleaseFolderTests.cs",
             "The_folder_installs_a_production_cluster")),
         ("artifacts/release/install.sh", Verification.Not("it is ./install.sh, from another folder")),
-        ("release/build.sh", Verification.Test(
-            "Kv.Operator.Tests/Delivery/ReleaseFolderTests.cs",
-            "The_folder_installs_a_production_cluster")),
+        ("./install.sh --load", Verification.Test(
+            "Kv.Operator.Tests/Delivery/LaptopTests.cs",
+            "Loaded_images_run_the_cluster_of_the_README_without_a_registry")),
+        ("./install.sh", OnLaptop),
+        ("release/build.sh", OnLaptop),
+        ("tar -xzf kubectl-kv-*.tar.gz", OnLaptop),
         ("kubectl create namespace NAMESPACE", Verification.Not("it only prepares for the pull secret")),
         ("kubectl create secret docker-registry", Verification.Not("the tests' registry has no login")),
         ("sudo", Verification.Not("it needs systemd; ReleaseFolderTests runs the units' commands as their user")),
@@ -89,8 +96,6 @@ internal static class CommandTable
             "Kv.Operator.Tests/Delivery/ComposeTests.cs", "The_commands_for_Docker_run_three_members_and_then_one")),
         ("release", Verification.Not("it needs cosign, syft or crane, and a public registry")),
         ("cosign verify", Verification.Not("there is no registry with signed images")),
-        ("kind load", Verification.Not("the image of its nodes cannot be pulled")),
-        ("minikube image load", Verification.Not("the image of its nodes cannot be pulled")),
         ("tests/tools/machines.sh", Verification.Not("it is a test itself, and needs root and emulators")),
         ("tests/tools/cluster.sh", Verification.Not("it needs root; tests/run.sh starts its real cluster with it")),
         ("dotnet run -c Release --project node/Kv.Server", Verification.Followed),
@@ -105,7 +110,10 @@ internal static class CommandTable
         ("tests/tools/regenerate.sh", Verification.Not("it rewrites the files that the tests compare")),
         ("kubectl delete pod kv-operator", Verification.Not("it prepares a session in a debugger")),
         ("tests/tools/fuzz.sh", Verification.Not("it takes minutes; FuzzTests runs the same targets briefly")),
-        ("source tests/quick-start.sh", Verification.Followed),
+        ("./quick-start.sh", Verification.Followed),
+        ("source .sandbox/env", Verification.Followed),
+        ("tests/Kv.Benchmarks/draw-chart.sh", Verification.Test(
+            "Kv.Operator.Tests/Docs/ReadmeContentTests.cs", "The_chart_shows_the_published_figures")),
         ("tests/run.sh", Verification.Not("it runs this very test")),
         ("tests/Kv.Simulation.Tests/mutations.sh", Verification.Not("it is a phase of tests/run.sh")),
         ("KV_ETCD", Verification.Not(Benchmark)),

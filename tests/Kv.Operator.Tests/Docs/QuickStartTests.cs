@@ -15,6 +15,7 @@ public sealed class QuickStartTests : IDisposable
         """
         ln -s "$PWD/docs" "$KV_FOLDER/docs"
         ln -s "$PWD/tests" "$KV_FOLDER/tests"
+        ln -s "$PWD/quick-start.sh" "$KV_FOLDER/quick-start.sh"
         cd "$KV_FOLDER"
         export KV_SANDBOX_PROGRAM=$KV_PROGRAM
         """;
@@ -66,7 +67,7 @@ public sealed class QuickStartTests : IDisposable
             export KUBECONFIG=mine ETCD_WAL_DIR=$PWD/other ETCDCTL_CACERT=missing
             source tests/quick-start.sh
             test "$(etcdctl member list | grep -c ', started,')" = 3
-            source tests/quick-start.sh
+            tests/quick-start.sh
             source tests/quick-start.sh down
             test "$KUBECONFIG" = mine -a ! -e other -a ! -e .sandbox
             ! grep -qszxF "KV_SANDBOX=$PWD/.sandbox" /proc/*/environ
