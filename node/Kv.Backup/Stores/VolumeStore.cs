@@ -35,8 +35,15 @@ public sealed class VolumeStore(TimeProvider clock) : IObjectStore
     public async IAsyncEnumerable<StoredObject> ListAsync(
         string prefix, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        foreach (StoredObject found in await CallAsync("list", prefix, () => Task.FromResult(List("/" + prefix))))
-            yield return found;
+        // The files are read one at a time, because an archive can have millions.
+        using IEnumerator<StoredObject> files =
+            await CallAsync("list", prefix, () => Task.FromResult(List("/" + prefix).GetEnumerator()));
+        Func<Task<bool>> moveNext = () => Task.FromResult(files.MoveNext());
+        while (await CallAsync("list", prefix, moveNext))
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            yield return files.Current;
+        }
     }
 
     public Task<StoredObject?> FindAsync(string key, CancellationToken cancellationToken) =>
@@ -131,7 +138,7 @@ public sealed class VolumeStore(TimeProvider clock) : IObjectStore
             : new StoredObject(key, file.Length, file.LastWriteTimeUtc);
     }
 
-    private static StoredObject[] List(string prefix)
+    private static IEnumerable<StoredObject> List(string prefix)
     {
         // An unreadable folder must be an error, not an empty result.
         var options = new EnumerationOptions
@@ -143,17 +150,15 @@ public sealed class VolumeStore(TimeProvider clock) : IObjectStore
         bool IsBelow(ref FileSystemEntry entry) => entry.ToFullPath().StartsWith(prefix, StringComparison.Ordinal);
         try
         {
-            return
-            [
-                .. new FileSystemEnumerable<StoredObject>(
-                    prefix[..(prefix.LastIndexOf('/') + 1)],
-                    (ref entry) => new(entry.ToFullPath()[1..], entry.Length, entry.LastWriteTimeUtc.UtcDateTime),
-                    options)
-                {
-                    ShouldIncludePredicate = (ref entry) => !entry.IsDirectory && IsBelow(ref entry),
-                    ShouldRecursePredicate = (ref entry) => entry.FileName is not "lost+found" && IsBelow(ref entry),
-                },
-            ];
+            // The constructor already opens the folder.
+            return new FileSystemEnumerable<StoredObject>(
+                prefix[..(prefix.LastIndexOf('/') + 1)],
+                (ref entry) => new(entry.ToFullPath()[1..], entry.Length, entry.LastWriteTimeUtc.UtcDateTime),
+                options)
+            {
+                ShouldIncludePredicate = (ref entry) => !entry.IsDirectory && IsBelow(ref entry),
+                ShouldRecursePredicate = (ref entry) => entry.FileName is not "lost+found" && IsBelow(ref entry),
+            };
         }
         catch (DirectoryNotFoundException)
         {

@@ -9,7 +9,13 @@ namespace Kv.Backup;
 public sealed partial class ArchiveContents
 {
     private const int RecordsMax = 20_000;
-    private const int SegmentsMax = 4_000_000;
+
+    /// <summary>These pages of a <see cref="SegmentSet"/> take about 24 MB. They hold 134 million segments, which an
+    /// archiver with the default interval writes in 42 years.</summary>
+    private const int SegmentPagesMax = 128 << 10;
+
+    /// <summary>How many files a bucket usually lists in one response.</summary>
+    private const int FilesPerRequest = 1000;
 
     private readonly ArchiveFolder _folder;
     private readonly Dictionary<string, Timeline> _timelines = [];
@@ -18,7 +24,7 @@ public sealed partial class ArchiveContents
     private readonly Dictionary<int, ArchiveDamagedException> _unreadable = [];
     private readonly HashSet<string> _markKeys = [];
     private int _recordCount;
-    private int _segmentCount;
+    private int _segmentPages;
 
     private ArchiveContents(ArchiveFolder folder) => _folder = folder;
 
@@ -143,8 +149,12 @@ public sealed partial class ArchiveContents
 
     private async Task ListAsync(string prefix, CancellationToken cancellationToken)
     {
+        long count = 0;
         await foreach (StoredObject found in _folder.Store.ListAsync(prefix, cancellationToken))
         {
+            // Listing millions of files can take longer than a restore may go without progress.
+            if (++count % FilesPerRequest == 0)
+                WorkWatch.Note(WorkUnit.Request);
             Match match = FileName().Match(found.Key[Math.Min(_folder.Prefix.Length, found.Key.Length)..]);
             if (match.Success)
                 Add(found, match);
@@ -152,7 +162,7 @@ public sealed partial class ArchiveContents
                 Stray ??= found.Key;
             else if (found.Key.StartsWith(_folder.ReplacedKey(""), StringComparison.Ordinal))
                 AddMark(found.Key);
-            if (_recordCount > 4 * RecordsMax || _segmentCount > SegmentsMax)
+            if (_recordCount > 4 * RecordsMax || _segmentPages > SegmentPagesMax)
                 throw new CommandFailedException($"{_folder.Url} holds too many files for one archive");
         }
     }
@@ -178,9 +188,10 @@ public sealed partial class ArchiveContents
             return;
         }
 
+        int pagesBefore = timeline.Listed.PageCount;
         timeline.AddSegment(long.Parse(match.Groups["sequence"].ValueSpan, CultureInfo.InvariantCulture));
         NextNumber = Math.Max(NextNumber, timeline.Number + 1);
-        _segmentCount++;
+        _segmentPages += timeline.Listed.PageCount - pagesBefore;
     }
 
     private void AddMark(string key)

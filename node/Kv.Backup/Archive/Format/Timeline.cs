@@ -25,7 +25,7 @@ public sealed class Timeline(string id)
     /// <summary>The bases whose record cannot be read.</summary>
     internal Dictionary<string, ArchiveDamagedException> Unreadable { get; } = [];
 
-    private HashSet<long> Listed { get; } = [];
+    internal SegmentSet Listed { get; } = new();
 
     /// <summary>Reads the last segment. There must be a base.</summary>
     /// <exception cref="ArchiveDamagedException">That segment cannot be read.</exception>
@@ -38,7 +38,7 @@ public sealed class Timeline(string id)
         // Retention deletes from the beginning, so it never hides the segment after the last.
         if (await folder.FindHiddenAsync(folder.SegmentKey(id, last + 1), default, cancellationToken) is { } hidden)
             throw hidden;
-        if (Listed.Count == 0 && await folder.FindShadowAsync(folder.SegmentKey(id, 1), cancellationToken) is { } other)
+        if (Listed.PageCount == 0 && await folder.FindShadowAsync(folder.SegmentKey(id, 1), cancellationToken) is { } other)
             throw other;
 
         // A base is recorded only after the log has reached it.
