@@ -203,7 +203,8 @@ public sealed class AzureStore : IVersionedStore
         }
         catch (RequestFailedException fault) when (IsLocked(fault))
         {
-            throw new ObjectLockedException(UrlOf(key), until: null);
+            bool isHold = fault.ErrorCode is "BlobImmutableDueToLegalHold";
+            throw new ObjectLockedException(UrlOf(key), until: null) { IsHold = isHold };
         }
         catch (RequestFailedException fault) when (fault.ErrorCode == "AuthorizationPermissionMismatch")
         {

@@ -84,7 +84,7 @@ internal sealed class GoogleCalls(string bucket, StoreSettings settings)
         text = text[..Math.Min(text.Length, TextLengthMax)].ReplaceLineEndings(" ");
         string? reason = failed.Error?.Errors?.FirstOrDefault()?.Reason;
         if (reason is "retentionPolicyNotMet" or "objectUnderActiveHold")
-            return new ObjectLockedException(UrlOf(key), until: null);
+            return new ObjectLockedException(UrlOf(key), until: null) { IsHold = reason is "objectUnderActiveHold" };
         return failed.HttpStatusCode == HttpStatusCode.Forbidden && reason is "forbidden" or "insufficientPermissions"
             ? new StoreDeniedException(failure, $"storage.objects.{verb}", new IOException(text))
             : new IOException($"{failure}: {text} (status {(int)failed.HttpStatusCode})", fault);

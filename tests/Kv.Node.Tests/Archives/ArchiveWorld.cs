@@ -49,6 +49,8 @@ internal sealed class ArchiveWorld : IAsyncDisposable
 
     public string? RetentionProblem => Archiver(0).Upkeep.RetentionProblem;
 
+    public RetentionStall? RetentionStall => Archiver(0).Upkeep.RetentionStall;
+
     public bool? IsReplaced => Archiver(0).Marks.IsReplaced;
 
     public string Story => string.Join('\n', Log.TakeLast(40));

@@ -25,6 +25,9 @@ internal sealed class MemoryStore(TimeProvider clock) : IVersionedStore
     /// <summary>Chooses the keys that a listing shows; null shows all.</summary>
     public Func<IEnumerable<string>, IEnumerable<string>>? Listed { get; set; }
 
+    /// <summary>Returns the refusal for a file that may not be deleted yet, and null for any other.</summary>
+    public Func<StoredObject, ObjectLockedException?>? Locks { get; set; }
+
     public bool KeepsMetadata => true;
 
     public IEnumerable<string> Keys => _objects.Keys.Order(StringComparer.Ordinal);
@@ -97,6 +100,8 @@ internal sealed class MemoryStore(TimeProvider clock) : IVersionedStore
     public Task DeleteAsync(StoredObject stored, CancellationToken cancellationToken)
     {
         Asked?.Invoke("delete", stored.Key);
+        if (Locks?.Invoke(stored) is { } refusal)
+            throw refusal;
         Remove(stored.Key);
         return Task.CompletedTask;
     }

@@ -15,7 +15,12 @@ internal sealed class ArchiveRetention(ArchiveFolder folder, ArchiverOptions opt
     private static readonly TimeSpan Day = TimeSpan.FromDays(1);
 
     private readonly HashSet<string> _damaged = [];
+    private readonly StallDetector _stalls = new(options);
     private (string Name, long At)? _verified;
+    private volatile RetentionStall? _stall;
+
+    /// <summary>Why the passes free no log; null if they do, or only wait for an ordinary lock. Thread-safe.</summary>
+    public RetentionStall? Stall => _stall;
 
     /// <param name="keeping">Gets the usable bases of the current timeline, before anything is deleted.</param>
     public async Task RunAsync(
@@ -37,47 +42,72 @@ internal sealed class ArchiveRetention(ArchiveFolder folder, ArchiverOptions opt
         Keep();
 
         // An unconfirmed base may have wrong data, so the log from a confirmed one must stay.
-        IEnumerable<BaseRecord> candidates = old.Intersect(whole).Where(each => !each.IsUnconfirmed);
+        BaseRecord[] candidates = [.. old.Intersect(whole).Where(each => !each.IsUnconfirmed)];
         BaseRecord? start = await FindStartAsync(line, candidates, cancellationToken);
         whole.RemoveRange(0, start is null ? 0 : whole.IndexOf(start));
         Keep();
-        foreach (Timeline timeline in line)
-        {
-            try
-            {
-                if (start is not null && string.CompareOrdinal(timeline.Id, start.Timeline) <= 0)
-                    await TrimAsync(timeline, start, cancellationToken);
-                if (whole.Exists(each => each.Timeline == timeline.Id))
-                    await DeleteAttemptsAsync(timeline, Day);
-            }
-            catch (ObjectLockedException locked)
-            {
-                options.Log($"retention leaves the timeline {timeline.Id} for later: {locked.Message}");
-            }
-        }
+        IReadOnlyList<LockedFile> locked = start is null ? [] : await TrimAsync(line, start, cancellationToken);
+        NoteStall(_stalls.Assess(locked, UrlIfDamaged(candidates.LastOrDefault()), contents.NewestFile));
+
+        // The files of an unfinished base must be old by both the store's clock and the cluster's.
+        DateTime now = new[] { contents.NewestFile, ArchiveTime.ToTime(progress.End.Mark.Time) }.Min();
+        foreach (Timeline timeline in line.Where(timeline => whole.Exists(each => each.Timeline == timeline.Id)))
+            await DeleteAttemptsAsync(timeline, now, Day, cancellationToken);
 
         // Delete the leftovers of attempts to begin a timeline that lost the number to another archiver, or that never
         // recorded a base.
         foreach (Timeline attempt in contents.All.Where(each => each is { Record: null, Segments.Last: 0 }))
         {
             if (contents.Restorable.Any(each => each.Number == attempt.Number) || attempt.Bases.Count == 0)
-                await DeleteAttemptsAsync(attempt, options.KeepFor + Day);
+                await DeleteAttemptsAsync(attempt, now, options.KeepFor + Day, cancellationToken);
+        }
+    }
+
+    /// <returns>The files that the bucket has refused to delete.</returns>
+    private async Task<IReadOnlyList<LockedFile>> TrimAsync(Timeline[] line, BaseRecord start, CancellationToken token)
+    {
+        var trimmer = new TimelineTrimmer(folder, start, options);
+        await trimmer.RunAsync(line, token);
+        if (trimmer.DeletedSegments > 0)
+            _stalls.NoteProgress();
+        if (trimmer.Locked is [var first, ..])
+        {
+            options.Log(
+                $"retention has deleted {trimmer.DeletedSegments} segments, and leaves locked files for later: "
+                + first.Refusal.Message);
         }
 
-        // Deletes unfinished bases. Their files must be old by both the store's clock and the cluster's.
-        async Task DeleteAttemptsAsync(Timeline timeline, TimeSpan age)
+        return trimmer.Locked;
+    }
+
+    private string? UrlIfDamaged(BaseRecord? start) => start is not null && _damaged.Contains(start.Name)
+        ? folder.Store.UrlOf(folder.BaseKey(start.Timeline, start.Name, ArchiveFolder.BaseEnding))
+        : null;
+
+    private void NoteStall(RetentionStall? stall)
+    {
+        if (stall is not null && stall != _stall)
+            options.Log($"retention makes no progress because of {stall.File} ({stall.Cause}), so the archive grows");
+        _stall = stall;
+    }
+
+    /// <summary>Deletes the unfinished bases whose files are all older than <paramref name="age"/>.</summary>
+    private async Task DeleteAttemptsAsync(Timeline timeline, DateTime now, TimeSpan age, CancellationToken token)
+    {
+        foreach ((string name, List<StoredObject> files) in timeline.BaseFiles)
         {
-            DateTime now = new[] { contents.NewestFile, ArchiveTime.ToTime(progress.End.Mark.Time) }.Min();
-            foreach ((string name, List<StoredObject> files) in timeline.BaseFiles)
-            {
-                string record = folder.BaseKey(timeline.Id, name, ArchiveFolder.RecordEnding);
-                if (files.TrueForAll(file => now - file.Time > age && (timeline.Record is null || file.Key != record))
-                    && (timeline.Record is null || await folder.Store.FindAsync(record, cancellationToken) is null))
-                {
-                    await BaseTaker.TryDeleteAsync(folder, timeline.Id, name, cancellationToken);
-                }
-            }
+            if (!files.TrueForAll(file => now - file.Time > age))
+                continue;
+            if (timeline.Record is null || !await HasRecordAsync(timeline, name, token))
+                await BaseTaker.TryDeleteAsync(folder, timeline.Id, name, token);
         }
+    }
+
+    private async Task<bool> HasRecordAsync(Timeline timeline, string baseName, CancellationToken token)
+    {
+        string record = folder.BaseKey(timeline.Id, baseName, ArchiveFolder.RecordEnding);
+        return timeline.BaseFiles[baseName].Exists(file => file.Key == record)
+            || await folder.Store.FindAsync(record, token) is not null;
     }
 
     /// <returns>The bases that have all the log after them, and those that are older than the window.</returns>
@@ -145,27 +175,5 @@ internal sealed class ArchiveRetention(ArchiveFolder folder, ArchiverOptions opt
             return false;
         _verified = (start.Name, options.Clock.GetTimestamp());
         return true;
-    }
-
-    private async Task TrimAsync(Timeline timeline, BaseRecord start, CancellationToken cancellationToken)
-    {
-        bool isReplaced = timeline.Id != start.Timeline;
-        if (isReplaced)
-            options.Log($"deleting the timeline {timeline.Number}, which a later one has replaced for long enough");
-        BaseRecord[] kept = [.. timeline.Bases.SkipWhile(each => each != start)];
-        DateTime WrittenAt(string name) => timeline.BaseFiles[name].Max(file => file.Time);
-        IEnumerable<string> expired = isReplaced
-            ? timeline.BaseFiles.Keys
-            : timeline.Bases.Except(kept).Select(each => each.Name)
-                .Concat(timeline.Unreadable.Keys.Where(name => WrittenAt(name) < WrittenAt(start.Name)));
-        foreach (string name in expired)
-            await folder.DeleteBaseAsync(timeline.Id, name, cancellationToken);
-
-        // Also keep the segment before a base's first one: it may be the timeline's last, which records the log's end.
-        long last = isReplaced ? timeline.Segments.Last : kept.Min(each => each.Segment) - 2;
-        for (long sequence = timeline.Segments.First; sequence > 0 && sequence <= last; sequence++)
-            await folder.DeleteAsync(folder.SegmentKey(timeline.Id, sequence), cancellationToken);
-        if (isReplaced)
-            await folder.DeleteAsync(folder.TimelineKey(timeline.Number), cancellationToken);
     }
 }

@@ -54,6 +54,7 @@ public sealed class ArchiveRunner : IAsyncDisposable
             {
                 Problem = failure?.Cause ?? _archiver.Delay,
                 UpkeepProblem = _upkeepProblem ?? stored.UpkeepProblem ?? _markProblem ?? _upkeep.RetentionProblem,
+                RetentionStall = _upkeep.RetentionStall,
                 ClockProblem = _archiver.ClockProblem,
                 HasWritten = progress is null ? null : _archiver.HasWritten,
                 Replaced = _marks.IsReplaced,

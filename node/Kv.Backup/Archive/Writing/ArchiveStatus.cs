@@ -32,6 +32,10 @@ public sealed record ArchiveStatus
     /// <summary>Why a base cannot be taken, retention fails, or the mark cannot be looked up.</summary>
     public string? UpkeepProblem { get; init; }
 
+    /// <summary>Set while retention frees no log. That is no <see cref="UpkeepProblem"/>, because operators take such
+    /// a problem for an archive that is not ready.</summary>
+    public RetentionStall? RetentionStall { get; init; }
+
     /// <summary>Which clocks differ from the leader's.</summary>
     public string? ClockProblem { get; init; }
 

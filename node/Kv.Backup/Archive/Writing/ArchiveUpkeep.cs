@@ -32,6 +32,9 @@ public sealed class ArchiveUpkeep(
         }
     }
 
+    /// <inheritdoc cref="ArchiveRetention.Stall"/>
+    public RetentionStall? RetentionStall => _retention.Stall;
+
     // Each pass lists the archive, and listings cost money.
     private TimeSpan TrimInterval => new[] { TimeSpan.FromHours(1), options.KeepFor / 4 }.Min();
 

@@ -48,17 +48,21 @@ public sealed class AzureTests(AzuriteServer server) : CloudStoreTests<AzuriteSe
         MustFail(await tool.RunAsync("list", $"--in={Server.UrlOf(Folder)}"), "No matching federated identity");
     }
 
-    [Fact]
-    public async Task An_immutable_blob_is_reported_as_locked()
+    [Theory]
+    [InlineData("BlobImmutableDueToPolicy", false)]
+    [InlineData("BlobImmutableDueToLegalHold", true)]
+    public async Task An_immutable_blob_is_reported_as_locked(string code, bool isHold)
     {
         await using StoreProxy proxy = await StoreProxy.StartAsync(Server.Address, seed: 1);
         proxy.Intercept = request => Task.FromResult(request.Method != "DELETE" ? null : Results.Text(
-            "<Error><Code>BlobImmutableDueToPolicy</Code><Message>no</Message></Error>", "application/xml", null, 409));
+            $"<Error><Code>{code}</Code><Message>no</Message></Error>", "application/xml", null, 409));
         using IObjectStore store = Server.Open(Server.SettingsFor(proxy.Url));
         await store.CreateAsync(Key, [1]);
 
-        await Assert.ThrowsAsync<ObjectLockedException>(async () =>
+        var refusal = await Assert.ThrowsAsync<ObjectLockedException>(async () =>
             await store.DeleteAsync((await store.FindAsync(Key, CancellationToken.None))!, CancellationToken.None));
+
+        Assert.Equal(isHold, refusal.IsHold);
     }
 
     private static IResult TokenFor(IFormCollection form) =>
