@@ -147,19 +147,22 @@ public sealed class ArchiveReconciler(
         NoteMark(cluster, status, ofPredecessor ?? report);
         Verdict verdict = Assess(cluster, report, kept.Problem, status.Until);
         if (verdict.IsTrue)
-            verdict = Qualify(verdict.Message, status, keys);
+            verdict = Qualify(verdict.Message, status, keys, report?.RetentionStall);
         else if (kept is { Predecessor: { } earlier, Problem: not null })
             verdict = verdict with { Message = $"{verdict.Message} {earlier.Name()} {GoesOn}" };
 
-        bool isUpToDate =
-            verdict.Reason is "Archiving" or "UpkeepFailing" or "ClocksDiffer" && !keys.AwaitsBase(report);
+        bool storesLog = verdict.IsTrue || verdict.Reason is "UpkeepFailing" or "ClocksDiffer";
+        bool isUpToDate = storesLog && !keys.AwaitsBase(report);
         bool serves = !layout.IsAsleep && cluster.Status is { Recovery: null, QuorumLostSince: null };
         bool mayTry = isUpToDate && serves && cluster.Spec.Paused != true;
         FolderStep trial = await _jobs.VerifyAsync(layout, status, keys, mayTry, cancellationToken);
         V1Condition? ready = layout.IsAsleep
             ? null
             : StatusWriter.Condition(cluster, ConditionType, verdict.Shorten(), clock.GetUtcNow().UtcDateTime);
+        bool wasStalled = StatusWriter.ConditionOf(cluster, ConditionType)?.Reason == RetentionStall.Reason;
         await SaveAsync(cluster, status, [ready, trial.Condition], cancellationToken);
+        if (ready?.Reason == RetentionStall.Reason && !wasStalled)
+            events.Publish(cluster, isWarning: true, RetentionStall.Reason, ready.Message);
         PublishGap(cluster, status);
         if (trial.Finished is { } job)
             await client.DeleteAsync(job, "Background", cancellationToken);
@@ -203,13 +206,16 @@ public sealed class ArchiveReconciler(
         return status;
     }
 
-    private static Verdict Qualify(string message, KvArchiveStatus status, ArchiveKeys keys)
+    private static Verdict Qualify(string message, KvArchiveStatus status, ArchiveKeys keys, RetentionStall? stall)
     {
         if (status.ReportedSettings != keys.Target.Hash)
             return Verdict.Unknown("Starting", "No archiver has reported since its settings or credentials changed.");
-        return Verdict.True("Archiving", keys.IsMismatch
-            ? $"The log is archived, but a restore would fail. {keys.Secret.Mismatch}"
-            : message + keys.Secret.Describe(status.OldKeys));
+        if (keys.IsMismatch)
+            return Verdict.True("Archiving", $"The log is archived, but a restore would fail. {keys.Secret.Mismatch}");
+        message += keys.Secret.Describe(status.OldKeys);
+        return stall is null
+            ? Verdict.True("Archiving", message)
+            : Verdict.True(RetentionStall.Reason, $"{stall.Describe()} {message}");
     }
 
     private KvArchiveStatus Merge(KvArchiveStatus status, ArchiverReport? report)

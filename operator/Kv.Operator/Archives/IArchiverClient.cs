@@ -47,6 +47,9 @@ public sealed record ArchiverReport
 
     public string? UpkeepProblem { get; init; }
 
+    /// <summary>Null while retention makes progress, and if the image does not report that.</summary>
+    public RetentionStall? RetentionStall { get; init; }
+
     public string? ClockProblem { get; init; }
 
     /// <summary>Null until the archiver has looked for the mark.</summary>

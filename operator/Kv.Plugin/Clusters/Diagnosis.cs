@@ -48,6 +48,7 @@ internal static partial class Diagnosis
         ("CopyDestinationReady", "False", false, "Correct spec.snapshots.copyTo, or its rights."),
         ("CopyReady", "False", false, "Run kubectl kv backups NAME."),
         ("ArchiveReady", "False", false, "Read the log of the archiver's pod."),
+        ("ArchiveReady", "True", false, "Restores still work, but the archive grows until you correct this."),
         ("ArchiveVerified", "False", false, "Take a snapshot now, with kubectl kv snapshot NAME."),
         .. BackupConditions.Select(type => (type, "Unknown", false, "Do not rely on this backup until this is True.")),
         ("ForeignBackups", "True", false, "If this cluster should have their data, restore one of them."),
@@ -191,6 +192,8 @@ internal static partial class Diagnosis
     private static bool IsExpected(ClusterView cluster, string type, string reason)
     {
         if (reason is "Forming" or "Hibernated" or "NoneYet" or "Starting" or "Prepared")
+            return true;
+        if (type == "ArchiveReady" && reason == "Archiving")
             return true;
         if ((cluster.IsAsleep || cluster.IsStandby) && reason is "Suspended" or "Standby")
             return true;

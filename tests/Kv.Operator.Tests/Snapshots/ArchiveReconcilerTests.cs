@@ -134,6 +134,30 @@ public sealed class ArchiveReconcilerTests
         Assert.Equal(("UpkeepFailing", null), (site.Ready.Reason, site.Status.From));
     }
 
+    [Theory]
+    [InlineData("Hold", "has a hold on gs://b/one.json")]
+    [InlineData("LongLock", "still locks gs://b/one.json")]
+    [InlineData("DamagedBase", "gs://b/one.json is damaged")]
+    [InlineData("OfALaterRelease", "Read the log")]
+    public async Task A_stalled_retention_is_reported_once_and_the_archive_stays_ready(string cause, string advice)
+    {
+        using var site = new Site(new SnapshotHarness());
+        string json = $$$"""{"retentionStall":{"cause":"{{{cause}}}","file":"gs://b/one.json"}}""";
+        RetentionStall? stall = Operator.Snapshots.JobResult.Parse<ArchiverReport>(json)!.RetentionStall;
+        site.Report = report => report with { RetentionStall = stall };
+        await site.StepAsync();
+        await site.StepAsync(TimeSpan.FromMinutes(1));
+
+        Assert.Equal(("True", "RetentionStalled"), (site.Ready.Status, site.Ready.Reason));
+        Assert.Contains(advice, site.Ready.Message, Ordinal);
+        Assert.Equal("True", site.Verified?.Status);
+        Assert.Single(site.World.Events, each => each.StartsWith("RetentionStalled ", Ordinal));
+
+        site.Report = report => report;
+        await site.StepAsync();
+        Assert.Equal(("True", "Archiving"), (site.Ready.Status, site.Ready.Reason));
+    }
+
     [Fact]
     public async Task A_failed_trial_is_reported_and_repeated_after_an_hour()
     {
