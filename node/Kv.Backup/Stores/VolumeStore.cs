@@ -37,7 +37,7 @@ public sealed class VolumeStore(TimeProvider clock) : IObjectStore
     {
         // The files are read one at a time, because an archive can have millions.
         using IEnumerator<StoredObject> files =
-            await CallAsync("list", prefix, () => Task.FromResult(List("/" + prefix).GetEnumerator()));
+            await CallAsync("list", prefix, () => Task.FromResult(BeginListing("/" + prefix)));
         Func<Task<bool>> moveNext = () => Task.FromResult(files.MoveNext());
         while (await CallAsync("list", prefix, moveNext))
         {
@@ -138,7 +138,7 @@ public sealed class VolumeStore(TimeProvider clock) : IObjectStore
             : new StoredObject(key, file.Length, file.LastWriteTimeUtc);
     }
 
-    private static IEnumerable<StoredObject> List(string prefix)
+    private static IEnumerator<StoredObject> BeginListing(string prefix)
     {
         // An unreadable folder must be an error, not an empty result.
         var options = new EnumerationOptions
@@ -150,8 +150,7 @@ public sealed class VolumeStore(TimeProvider clock) : IObjectStore
         bool IsBelow(ref FileSystemEntry entry) => entry.ToFullPath().StartsWith(prefix, StringComparison.Ordinal);
         try
         {
-            // The constructor already opens the folder.
-            return new FileSystemEnumerable<StoredObject>(
+            var files = new FileSystemEnumerable<StoredObject>(
                 prefix[..(prefix.LastIndexOf('/') + 1)],
                 (ref entry) => new(entry.ToFullPath()[1..], entry.Length, entry.LastWriteTimeUtc.UtcDateTime),
                 options)
@@ -159,10 +158,11 @@ public sealed class VolumeStore(TimeProvider clock) : IObjectStore
                 ShouldIncludePredicate = (ref entry) => !entry.IsDirectory && IsBelow(ref entry),
                 ShouldRecursePredicate = (ref entry) => entry.FileName is not "lost+found" && IsBelow(ref entry),
             };
+            return files.GetEnumerator();
         }
         catch (DirectoryNotFoundException)
         {
-            return []; // The first object creates the folder.
+            return Enumerable.Empty<StoredObject>().GetEnumerator(); // The first object creates the folder.
         }
     }
 

@@ -38,7 +38,8 @@ public sealed class Timeline(string id)
         // Retention deletes from the beginning, so it never hides the segment after the last.
         if (await folder.FindHiddenAsync(folder.SegmentKey(id, last + 1), default, cancellationToken) is { } hidden)
             throw hidden;
-        if (Listed.PageCount == 0 && await folder.FindShadowAsync(folder.SegmentKey(id, 1), cancellationToken) is { } other)
+        bool looksEmpty = Listed.PageCount == 0;
+        if (looksEmpty && await folder.FindShadowAsync(folder.SegmentKey(id, 1), cancellationToken) is { } other)
             throw other;
 
         // A base is recorded only after the log has reached it.

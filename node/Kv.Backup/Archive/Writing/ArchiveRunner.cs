@@ -50,10 +50,11 @@ public sealed class ArchiveRunner : IAsyncDisposable
             RetriedFailure? failure = _failure;
             if (progress is null && failure?.IsOutdated == true)
                 failure = null;
+            string? upkeepProblem = _upkeepProblem ?? stored.UpkeepProblem ?? _markProblem ?? _upkeep.RetentionProblem;
             return stored with
             {
                 Problem = failure?.Cause ?? _archiver.Delay,
-                UpkeepProblem = _upkeepProblem ?? stored.UpkeepProblem ?? _markProblem ?? _upkeep.RetentionProblem,
+                UpkeepProblem = upkeepProblem,
                 RetentionStall = _upkeep.RetentionStall,
                 ClockProblem = _archiver.ClockProblem,
                 HasWritten = progress is null ? null : _archiver.HasWritten,
