@@ -38,7 +38,8 @@ public static class ObservedStateReader
                 exit is ExitReason.DatabaseDamaged or ExitReason.LogDamaged or ExitReason.EntriesLost,
             LacksRoomToRepair = exit == ExitReason.NoRoomToRepair,
             HadFullDisk = exit == ExitReason.DiskFull,
-            MemoryLimitBytes = BytesOf(LimitsOf(pod), "memory"),
+            MemoryLimitBytes = BytesOf(ResourcesOf(pod)?.Limits, "memory"),
+            MemoryRequestBytes = BytesOf(ResourcesOf(pod)?.Requests, "memory"),
             Trouble = problem,
             ClientPort = MemberPod.ModeOf(pod, TlsPort.Client),
             PeerPort = MemberPod.ModeOf(pod, TlsPort.Peer),
@@ -100,8 +101,8 @@ public static class ObservedStateReader
     private static V1ContainerStatus? NodeOf(V1Pod pod) =>
         pod.Status.ContainerStatuses?.FirstOrDefault(container => container.Name == MemberPod.Container);
 
-    private static IDictionary<string, ResourceQuantity>? LimitsOf(V1Pod pod) =>
-        pod.Spec.Containers?.FirstOrDefault(container => container.Name == MemberPod.Container)?.Resources?.Limits;
+    private static V1ResourceRequirements? ResourcesOf(V1Pod pod) =>
+        pod.Spec.Containers?.FirstOrDefault(container => container.Name == MemberPod.Container)?.Resources;
 
     private static V1ContainerStatus? UnreadySidecarOf(V1Pod pod) =>
         pod.Status.ContainerStatuses?.FirstOrDefault(each => each is { Name: not MemberPod.Container, Ready: false })

@@ -104,6 +104,9 @@ public sealed record ObservedPod(string Member, string Uid, string Version)
     /// <summary>The memory limit of kv-node; 0 if it has none.</summary>
     public long MemoryLimitBytes { get; init; }
 
+    /// <summary>The memory request of kv-node; 0 if it has none.</summary>
+    public long MemoryRequestBytes { get; init; }
+
     /// <summary>Since when its node, or the node that holds its volume, is down; null if it is not.</summary>
     public DateTimeOffset? NodeDownSince { get; init; }
 

@@ -6,6 +6,9 @@ public static class StoreSizing
     /// <summary>A typical write-ahead log: five segments, and the next one.</summary>
     public const long LogBytes = 384L << 20;
 
+    /// <summary>The memory request of a member whose spec and namespace set none.</summary>
+    public const long DefaultRequestMebibytes = 256;
+
     /// <summary>The least memory that kv-node needs under load, without its data.</summary>
     private const long BaseMebibytes = 512;
 

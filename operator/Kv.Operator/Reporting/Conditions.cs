@@ -43,7 +43,7 @@ public static class Conditions
         writer.Set("Progressing", isMoving, reason, step.Message);
         Degraded(writer, ClusterProblems.Of(context, step), status);
         writer.Set("MembersUpdated", RolloutProgress.Of(context));
-        Storage(writer, context, status);
+        writer.Set("StorageReady", StorageProblems.ToVerdict(context, status.Members ?? []));
         Adoption(writer, context);
         Sleep(writer, context);
         Protection(writer, step.IsProtected);
@@ -98,13 +98,6 @@ public static class Conditions
             writer.Set("Degraded", true, first.Reason, first.Message);
         else
             writer.Set("Degraded", false, "AllMembersServe", "");
-    }
-
-    private static void Storage(Writer writer, PlanContext context, KvClusterStatus status)
-    {
-        Problem[] problems = [.. StorageProblems.Of(context, status.Members ?? [])];
-        string message = string.Join(' ', problems.Select(each => each.Message)).Trim();
-        writer.Set("StorageReady", problems is [], problems is [] ? "AllBound" : problems[0].Reason, message);
     }
 
     private static void Adoption(Writer writer, PlanContext context)

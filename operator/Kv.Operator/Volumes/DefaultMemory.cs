@@ -17,7 +17,8 @@ namespace Kv.Operator.Volumes;
 internal sealed class DefaultMemory(IKubernetesClient client)
 {
     private const string Memory = "memory";
-    private const string Request = "256Mi";
+
+    private static readonly string Request = $"{StoreSizing.DefaultRequestMebibytes}Mi";
 
     /// <summary>Whether to mark a new claim: it is the first of a new cluster, or the others are marked.</summary>
     public static bool AppliesTo(ClusterLayout layout, ObservedCluster observed) =>

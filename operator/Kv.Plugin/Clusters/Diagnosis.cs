@@ -43,6 +43,7 @@ internal static partial class Diagnosis
             "or remove spec.standby."),
         ("AuthorityLost", "True", false, "Give clients their new certificates, and the new CA."),
         ("StorageReady", "False", false, "Check the members' PVCs with kubectl describe pvc."),
+        ("StorageReady", "True", false, "Follow the message."),
         ("BackupReady", "False", false, "Run kubectl kv backups NAME, and correct the cause."),
         ("DestinationReady", "False", false, "Correct the destination in spec.snapshots, or its rights."),
         ("CopyDestinationReady", "False", false, "Correct spec.snapshots.copyTo, or its rights."),
@@ -68,7 +69,7 @@ internal static partial class Diagnosis
         ["SecretMissing"] = "Create the Secret that the message names, or correct its name in the spec.",
         ["ClaimMissing"] = "Create the PVC that the message names, or correct its name in the spec.",
         ["LowSpace"] = "Expand the volumes, or run kubectl kv top NAME and delete keys.",
-        ["LowMemory"] = "Raise the memory limit, or run kubectl kv top NAME and delete keys.",
+        ["LowMemory"] = "Raise the memory that the message names, or run kubectl kv top NAME and delete keys.",
         ["StoreFull"] = "Raise the limit that the message names. Or run kubectl kv top NAME, and delete keys.",
     };
 
@@ -191,7 +192,7 @@ internal static partial class Diagnosis
 
     private static bool IsExpected(ClusterView cluster, string type, string reason)
     {
-        if (reason is "Forming" or "Hibernated" or "NoneYet" or "Starting" or "Prepared")
+        if (reason is "Forming" or "Hibernated" or "NoneYet" or "Starting" or "Prepared" or "AllBound")
             return true;
         if (type == "ArchiveReady" && reason == "Archiving")
             return true;
