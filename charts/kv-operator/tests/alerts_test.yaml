@@ -232,6 +232,8 @@ tests:
     - exp_labels: { namespace: data, kvcluster: bad, persistentvolumeclaim: data-bad-0, severity: warning }
 - interval: 1m
   input_series:
+  - { series: 'kv_node_requests_in_flight{namespace="data",job="demo",instance="demo-0"}', values: '0x90' }
+  - { series: 'kv_node_requests_in_flight{namespace="data",job="demo",instance="demo-1"}', values: '0x90' }
   - { series: 'etcd_server_has_leader{namespace="data",job="demo",instance="demo-0"}', values: '0x60' }
   - { series: 'etcd_server_has_leader{namespace="data",job="demo",instance="demo-1"}', values: '1x60' }
   alert_rule_test:
@@ -243,6 +245,8 @@ tests:
     - exp_labels: { namespace: data, job: demo, instance: demo-0, severity: critical }
 - interval: 1m
   input_series:
+  - { series: 'kv_node_requests_in_flight{namespace="data",job="demo",instance="demo-0"}', values: '0x90' }
+  - { series: 'kv_node_requests_in_flight{namespace="data",job="calm",instance="calm-0"}', values: '0x90' }
   - { series: 'etcd_server_leader_changes_seen_total{namespace="data",job="demo",instance="demo-0"}', values: '1+1x60' }
   - { series: 'etcd_server_leader_changes_seen_total{namespace="data",job="calm",instance="calm-0"}', values: '1x60' }
   alert_rule_test:
@@ -254,6 +258,8 @@ tests:
     - exp_labels: { namespace: data, job: demo, severity: warning }
 - interval: 1m
   input_series:
+  - { series: 'kv_node_requests_in_flight{namespace="data",job="demo",instance="demo-0"}', values: '0x90' }
+  - { series: 'kv_node_requests_in_flight{namespace="data",job="calm",instance="calm-0"}', values: '0x90' }
   - { series: 'etcd_server_proposals_failed_total{namespace="data",job="demo",instance="demo-0"}', values: '0+1x60' }
   - { series: 'etcd_server_proposals_failed_total{namespace="data",job="calm",instance="calm-0"}', values: '7x60' }
   alert_rule_test:
@@ -265,6 +271,8 @@ tests:
     - exp_labels: { namespace: data, job: demo, severity: warning }
 - interval: 1m
   input_series:
+  - { series: 'kv_node_requests_in_flight{namespace="data",job="demo",instance="demo-0"}', values: '0x90' }
+  - { series: 'kv_node_requests_in_flight{namespace="data",job="demo",instance="demo-1"}', values: '0x90' }
   - { series: 'etcd_server_proposals_committed_total{namespace="data",job="demo",instance="demo-0"}', values: '90000x60' }
   - { series: 'etcd_server_proposals_committed_total{namespace="data",job="demo",instance="demo-1"}', values: '80000x60' }
   - { series: 'etcd_server_proposals_applied_total{namespace="data",job="demo",instance="demo-0"}', values: '90000x60' }
@@ -278,6 +286,8 @@ tests:
     - exp_labels: { namespace: data, job: demo, instance: demo-1, severity: warning }
 - interval: 1m
   input_series:
+  - { series: 'kv_node_requests_in_flight{namespace="data",job="demo",instance="demo-0"}', values: '0x90' }
+  - { series: 'kv_node_requests_in_flight{namespace="data",job="demo",instance="demo-3"}', values: '0x90' }
   - { series: 'etcd_server_is_learner{namespace="data",job="demo",instance="demo-0"}', values: '0x60' }
   - { series: 'etcd_server_is_learner{namespace="data",job="demo",instance="demo-3"}', values: '1x60' }
   alert_rule_test:
@@ -289,6 +299,7 @@ tests:
     - exp_labels: { namespace: data, job: demo, instance: demo-3, severity: warning }
 - interval: 1m
   input_series:
+  - { series: 'kv_node_requests_in_flight{namespace="data",job="demo",instance="demo-0"}', values: '0x90' }
   - { series: 'etcd_debugging_server_alarms{namespace="data",job="demo",instance="demo-0",alarm_type="NOSPACE",server_id="a"}', values: '1x60' }
   - { series: 'etcd_debugging_server_alarms{namespace="data",job="demo",instance="demo-0",alarm_type="CORRUPT",server_id="a"}', values: '0x60' }
   alert_rule_test:
@@ -300,6 +311,9 @@ tests:
     - exp_labels: { namespace: data, job: demo, alarm_type: NOSPACE, severity: critical }
 - interval: 1m
   input_series:
+  - { series: 'kv_node_requests_in_flight{namespace="data",job="demo",instance="demo-0"}', values: '0x90' }
+  - { series: 'kv_node_requests_in_flight{namespace="data",job="demo",instance="demo-1"}', values: '0x90' }
+  - { series: 'kv_node_requests_in_flight{namespace="data",job="demo",instance="demo-2"}', values: '0x90' }
   - { series: 'etcd_mvcc_db_total_size_in_bytes{namespace="data",job="demo",instance="demo-0"}', values: '85x90' }
   - { series: 'etcd_server_quota_backend_bytes{namespace="data",job="demo",instance="demo-0"}', values: '100x90' }
   - { series: 'etcd_mvcc_db_total_size_in_bytes{namespace="data",job="demo",instance="demo-1"}', values: '50x90' }
@@ -315,6 +329,7 @@ tests:
     - exp_labels: { namespace: data, job: demo, instance: demo-0, severity: warning }
 - interval: 1m
   input_series:
+  - { series: 'kv_node_requests_in_flight{namespace="data",job="demo",instance="demo-0"}', values: '0x90' }
   - { series: 'etcd_mvcc_db_total_size_in_bytes{namespace="data",job="demo",instance="demo-0"}', values: '95x90' }
   - { series: 'etcd_server_quota_backend_bytes{namespace="data",job="demo",instance="demo-0"}', values: '100x90' }
   alert_rule_test:
@@ -327,6 +342,9 @@ tests:
     - exp_labels: { namespace: data, job: demo, instance: demo-0, severity: critical }
 - interval: 1m
   input_series:
+  - { series: 'kv_node_requests_in_flight{namespace="data",job="demo",instance="demo-0"}', values: '0x90' }
+  - { series: 'kv_node_requests_in_flight{namespace="data",job="demo",instance="demo-1"}', values: '0x90' }
+  - { series: 'kv_node_requests_in_flight{namespace="data",job="demo",instance="demo-2"}', values: '0x90' }
   - { series: 'etcd_mvcc_db_total_size_in_bytes{namespace="data",job="demo",instance="demo-0"}', values: '2147483648x90' }
   - { series: 'etcd_mvcc_db_total_size_in_use_in_bytes{namespace="data",job="demo",instance="demo-0"}', values: '1000000x90' }
   - { series: 'etcd_mvcc_db_total_size_in_bytes{namespace="data",job="demo",instance="demo-1"}', values: '2147483648x90' }
@@ -342,6 +360,8 @@ tests:
     - exp_labels: { namespace: data, job: demo, instance: demo-0, severity: warning }
 - interval: 1m
   input_series:
+  - { series: 'kv_node_requests_in_flight{namespace="data",job="demo",instance="demo-0"}', values: '0x90' }
+  - { series: 'kv_node_requests_in_flight{namespace="data",job="demo",instance="demo-1"}', values: '0x90' }
   - { series: 'etcd_disk_wal_fsync_duration_seconds_bucket{namespace="data",job="demo",instance="demo-0",le="0.001"}', values: '0+0x60' }
   - { series: 'etcd_disk_wal_fsync_duration_seconds_bucket{namespace="data",job="demo",instance="demo-0",le="8.192"}', values: '0+100x60' }
   - { series: 'etcd_disk_wal_fsync_duration_seconds_bucket{namespace="data",job="demo",instance="demo-0",le="+Inf"}', values: '0+100x60' }
@@ -357,6 +377,8 @@ tests:
     - exp_labels: { namespace: data, job: demo, instance: demo-0, severity: warning }
 - interval: 1m
   input_series:
+  - { series: 'kv_node_requests_in_flight{namespace="data",job="demo",instance="demo-0"}', values: '0x90' }
+  - { series: 'kv_node_requests_in_flight{namespace="data",job="demo",instance="demo-1"}', values: '0x90' }
   - { series: 'etcd_disk_backend_commit_duration_seconds_bucket{namespace="data",job="demo",instance="demo-0",le="0.001"}', values: '0+0x60' }
   - { series: 'etcd_disk_backend_commit_duration_seconds_bucket{namespace="data",job="demo",instance="demo-0",le="8.192"}', values: '0+100x60' }
   - { series: 'etcd_disk_backend_commit_duration_seconds_bucket{namespace="data",job="demo",instance="demo-0",le="+Inf"}', values: '0+100x60' }
@@ -372,6 +394,7 @@ tests:
     - exp_labels: { namespace: data, job: demo, instance: demo-0, severity: warning }
 - interval: 1m
   input_series:
+  - { series: 'kv_node_requests_in_flight{namespace="data",job="demo",instance="demo-0"}', values: '0x90' }
   - { series: 'etcd_network_peer_round_trip_time_seconds_bucket{namespace="data",job="demo",instance="demo-0",To="b",le="0.001"}', values: '0+0x60' }
   - { series: 'etcd_network_peer_round_trip_time_seconds_bucket{namespace="data",job="demo",instance="demo-0",To="b",le="8.192"}', values: '0+100x60' }
   - { series: 'etcd_network_peer_round_trip_time_seconds_bucket{namespace="data",job="demo",instance="demo-0",To="b",le="+Inf"}', values: '0+100x60' }
@@ -387,6 +410,8 @@ tests:
     - exp_labels: { namespace: data, job: demo, To: b, severity: warning }
 - interval: 1m
   input_series:
+  - { series: 'kv_node_requests_in_flight{namespace="data",job="demo",instance="demo-0"}', values: '0x90' }
+  - { series: 'kv_node_requests_in_flight{namespace="data",job="demo",instance="demo-1"}', values: '0x90' }
   - { series: 'os_fd_used{namespace="data",job="demo",instance="demo-0"}', values: '90x60' }
   - { series: 'os_fd_limit{namespace="data",job="demo",instance="demo-0"}', values: '100x60' }
   - { series: 'os_fd_used{namespace="data",job="demo",instance="demo-1"}', values: '10x60' }
@@ -448,6 +473,7 @@ tests:
     alertname: KvOperatorNotLeading
 - interval: 1m
   input_series:
+  - { series: 'kv_operator_build_info{namespace="kv"}', values: '1x60' }
   - { series: 'controller_runtime_reconcile_errors_total{namespace="kv",controller="kvcluster"}', values: '0+1x60' }
   alert_rule_test:
   - eval_time: 10m
@@ -469,6 +495,7 @@ tests:
     - exp_labels: { namespace: kv, pod: a, name: pods, severity: warning }
 - interval: 1m
   input_series:
+  - { series: 'kv_operator_build_info{namespace="kv"}', values: '1x60' }
   - { series: 'workqueue_longest_running_processor_seconds{namespace="kv",pod="a",name="kvcluster"}', values: '500x60' }
   - { series: 'workqueue_longest_running_processor_seconds{namespace="kv",pod="b",name="kvcluster"}', values: '50x60' }
   alert_rule_test:

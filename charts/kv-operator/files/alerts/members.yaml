@@ -1,6 +1,15 @@
-# Alerts on the members' metrics. Those with etcd's metric names also work for etcd. The job label names the cluster.
+# Alerts on the members' metrics. The job label names the cluster. Edit this file in the kv-operator chart, because
+# charts/generate.sh copies it to the kv-cluster chart.
+#
+# A real etcd exports the same names as a member. So each rule keeps only the series of targets that also export
+# kv_node_requests_in_flight. Members of every release export that metric, and the match needs no label that a scrape
+# configuration would have to add.
+#
+# The kv-cluster chart appends a selector to each metric name in an expression, so a name must not have one here.
 - alert: KvMemberNoLeader
-  expr: etcd_server_has_leader == 0
+  expr: >-
+    etcd_server_has_leader == 0
+    and on (namespace, job, instance) kv_node_requests_in_flight
   for: 1m
   labels: { severity: critical }
   annotations:
@@ -9,7 +18,10 @@
       The member cannot serve writes or linearizable reads. Check that it can reach its peers and that the cluster has
       quorum.
 - alert: KvMemberLeaderFlapping
-  expr: max by (namespace, job) (increase(etcd_server_leader_changes_seen_total[15m])) >= 4
+  expr: >-
+    max by (namespace, job) (
+      increase(etcd_server_leader_changes_seen_total[15m])
+      and on (namespace, job, instance) kv_node_requests_in_flight) >= 4
   for: 5m
   labels: { severity: warning }
   annotations:
@@ -17,7 +29,10 @@
     description: >-
       Each leader change pauses writes for about a second. Check disk latency, network latency and CPU usage.
 - alert: KvMemberProposalsFailing
-  expr: sum by (namespace, job) (increase(etcd_server_proposals_failed_total[15m])) > 5
+  expr: >-
+    sum by (namespace, job) (
+      increase(etcd_server_proposals_failed_total[15m])
+      and on (namespace, job, instance) kv_node_requests_in_flight) > 5
   for: 5m
   labels: { severity: warning }
   annotations:
@@ -26,8 +41,11 @@
       Writes failed because the cluster had no leader or no quorum. Check for leader changes and unhealthy members.
 - alert: KvMemberLagging
   expr: >-
-    max by (namespace, job) (etcd_server_proposals_committed_total)
+    max by (namespace, job) (
+      etcd_server_proposals_committed_total
+      and on (namespace, job, instance) kv_node_requests_in_flight)
     - on (namespace, job) group_right () etcd_server_proposals_applied_total > 5000
+    and on (namespace, job, instance) kv_node_requests_in_flight
   for: 5m
   labels: { severity: warning }
   annotations:
@@ -36,7 +54,9 @@
       Serializable reads from this member are stale, and the cluster may not tolerate another member failing. Check the
       member's disk, CPU and network.
 - alert: KvMemberLearnerStuck
-  expr: etcd_server_is_learner == 1
+  expr: >-
+    etcd_server_is_learner == 1
+    and on (namespace, job, instance) kv_node_requests_in_flight
   for: 45m
   labels: { severity: warning }
   annotations:
@@ -45,7 +65,10 @@
       Either the learner cannot catch up with the leader, or the operator is not promoting it. Check the logs of both
       the member and the operator.
 - alert: KvMemberAlarm
-  expr: max by (namespace, job, alarm_type) (etcd_debugging_server_alarms) > 0
+  expr: >-
+    max by (namespace, job, alarm_type) (
+      etcd_debugging_server_alarms
+      and on (namespace, job, instance) kv_node_requests_in_flight) > 0
   for: 1m
   labels: { severity: critical }
   annotations:
@@ -81,7 +104,9 @@
     description: >-
       The member still runs, but may not start again. Take a snapshot before you restart it.
 - alert: KvMemberStoreNearQuota
-  expr: etcd_mvcc_db_total_size_in_bytes / (etcd_server_quota_backend_bytes > 0) > 0.8
+  expr: >-
+    etcd_mvcc_db_total_size_in_bytes / (etcd_server_quota_backend_bytes > 0) > 0.8
+    and on (namespace, job, instance) kv_node_requests_in_flight
   for: 10m
   labels: { severity: warning }
   annotations:
@@ -94,7 +119,9 @@
       {{- range printf "topk(1, %s - %s or %s) > 0" $now $then $now | query }}
       The prefix {{ .Labels.prefix }} grew most in the last hour, by {{ .Value | humanize1024 }}B.{{ end }}
 - alert: KvMemberStoreNearQuota
-  expr: etcd_mvcc_db_total_size_in_bytes / (etcd_server_quota_backend_bytes > 0) > 0.9
+  expr: >-
+    etcd_mvcc_db_total_size_in_bytes / (etcd_server_quota_backend_bytes > 0) > 0.9
+    and on (namespace, job, instance) kv_node_requests_in_flight
   for: 10m
   labels: { severity: critical }
   annotations:
@@ -127,6 +154,7 @@
   expr: >-
     etcd_mvcc_db_total_size_in_use_in_bytes / etcd_mvcc_db_total_size_in_bytes < 0.5
     and etcd_mvcc_db_total_size_in_bytes > 1024 ^ 3
+    and on (namespace, job, instance) kv_node_requests_in_flight
   for: 1h
   labels: { severity: warning }
   annotations:
@@ -136,7 +164,9 @@
 - alert: KvMemberSlowFsync
   expr: >-
     histogram_quantile(0.99,
-      sum by (namespace, job, instance, le) (rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m]))) > 0.5
+      sum by (namespace, job, instance, le) (
+        rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m])
+        and on (namespace, job, instance) kv_node_requests_in_flight)) > 0.5
   for: 10m
   labels: { severity: warning }
   annotations:
@@ -146,7 +176,9 @@
 - alert: KvMemberSlowCommit
   expr: >-
     histogram_quantile(0.99,
-      sum by (namespace, job, instance, le) (rate(etcd_disk_backend_commit_duration_seconds_bucket[5m]))) > 0.25
+      sum by (namespace, job, instance, le) (
+        rate(etcd_disk_backend_commit_duration_seconds_bucket[5m])
+        and on (namespace, job, instance) kv_node_requests_in_flight)) > 0.25
   for: 10m
   labels: { severity: warning }
   annotations:
@@ -156,7 +188,9 @@
 - alert: KvMemberSlowPeer
   expr: >-
     histogram_quantile(0.99,
-      sum by (namespace, job, To, le) (rate(etcd_network_peer_round_trip_time_seconds_bucket[5m]))) > 0.15
+      sum by (namespace, job, To, le) (
+        rate(etcd_network_peer_round_trip_time_seconds_bucket[5m])
+        and on (namespace, job, instance) kv_node_requests_in_flight)) > 0.15
   for: 10m
   labels: { severity: warning }
   annotations:
@@ -165,7 +199,9 @@
       Round trips longer than a tenth of the election timeout can cause unnecessary leader changes. Check the network
       between the members.
 - alert: KvMemberManyFiles
-  expr: os_fd_used / os_fd_limit > 0.8
+  expr: >-
+    os_fd_used / os_fd_limit > 0.8
+    and on (namespace, job, instance) kv_node_requests_in_flight
   for: 10m
   labels: { severity: warning }
   annotations:

@@ -1,5 +1,8 @@
 # Alerts on the operator's own metrics. The chart replaces OPERATOR_NAMESPACE with the release namespace, because an
 # absent metric has no labels to take the namespace from.
+#
+# Other operators also export controller_runtime_* and workqueue_*. So those rules keep only the series of targets that
+# also export kv_operator_build_info.
 - alert: KvOperatorNotLeading
   expr: absent(leader_election_master_status{namespace="OPERATOR_NAMESPACE",name="kv-operator"} == 1)
   for: 5m
@@ -10,7 +13,10 @@
       No operator pod reports that it is the leader. Clusters keep serving, but repairs, certificate renewals and spec
       changes have stopped. Check the operator pods.
 - alert: KvOperatorReconcileErrors
-  expr: sum by (namespace, controller) (increase(controller_runtime_reconcile_errors_total[15m])) > 5
+  expr: >-
+    sum by (namespace, controller) (
+      increase(controller_runtime_reconcile_errors_total[15m])
+      and on (namespace, job, instance) kv_operator_build_info) > 5
   for: 15m
   labels: { severity: warning }
   annotations:
@@ -26,7 +32,10 @@
     description: >-
       The operator's cache may be out of date. Check its connection to the API server and its RBAC permissions.
 - alert: KvOperatorStuck
-  expr: max by (namespace, pod, name) (workqueue_longest_running_processor_seconds) > 420
+  expr: >-
+    max by (namespace, pod, name) (
+      workqueue_longest_running_processor_seconds
+      and on (namespace, job, instance) kv_operator_build_info) > 420
   for: 1m
   labels: { severity: warning }
   annotations:
