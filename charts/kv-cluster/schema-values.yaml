@@ -20,6 +20,9 @@ properties:
     type: object
     additionalProperties: { type: string }
   annotations: { description: Annotations added to the KvCluster., type: object, additionalProperties: { type: string } }
+  adaptSizes:
+    description: Let the quota and the memory request of values-production.yaml give way to your own sizes.
+    type: boolean
   keep: { description: Keep the KvCluster when the release is uninstalled., type: boolean }
   podMonitor:
     type: object
@@ -29,4 +32,14 @@ properties:
       labels: { type: object, additionalProperties: { type: string } }
       interval: { type: string, pattern: "^[0-9]+(ms|s|m|h)$" }
       metricRelabelings: { type: array, items: { type: object } }
+  prometheusRule:
+    type: object
+    additionalProperties: false
+    properties:
+      enabled: { description: Create a PrometheusRule with the alerts on the members., type: boolean }
+      labels: { type: object, additionalProperties: { type: string } }
+      alertLabels: { type: object, additionalProperties: { type: string } }
+      exclude: { type: array, items: { type: string } }
+      runbookBaseUrl: { type: string }
+  checkPrometheus: { description: Let Helm check that a Prometheus selects the monitor and the rules., type: boolean }
   extraObjects: { description: Extra Kubernetes objects to install., type: array, items: { type: [object, string] } }

@@ -1,18 +1,21 @@
-# A cluster for production, on three or more Kubernetes nodes. docs/start/production.md has the steps.
-# Fill in the two empty values at the end, or pass them with --set.
+# A cluster for production, on three or more Kubernetes nodes with 16 GiB of memory each.
+# docs/start/production.md has the steps. Fill in the two empty values at the end, or pass them with --set.
 
 # helm uninstall leaves the cluster running.
 keep: true
+# If you change only the size, the quota below gives way to the default, which is 75% of the size. If you lower only the
+# memory limit, the request follows. helm upgrade keeps a larger quota that the cluster already has.
+adaptSizes: true
 spec:
   replicas: 3
   storage:
     # 20 GiB hold two databases of 7.5 GiB and the log. Change both together, as in docs/reference/sizing.md.
-    # The chart recognizes this pair by its units, and omits the quota if you change only the size.
-    size: 20480Mi
-    quota: 7864320Ki
+    size: 20Gi
+    quota: 7.5Gi
   resources:
-    requests: { cpu: 500m, memory: 2Gi }
-    # The limit includes the page cache, which should hold all data. Raise the request as the data grows.
+    # The memory includes the page cache, which should hold all data. Keep the request equal to the limit, because a
+    # kubelet that is short of memory evicts the pods that use more than they request.
+    requests: { cpu: 500m, memory: 10Gi }
     limits: { memory: 10Gi }
   scheduling:
     nodeSpread: Required
@@ -38,8 +41,9 @@ spec:
     retention: { keepLast: 7, keepFor: 30d }
     destination:
       compression: Zstd
+      # For Google or Azure, a later values file sets s3 to null, and adds gcs or azure.
       s3:
-        # A Secret with the keys accessKeyId and secretAccessKey. For workload identity, remove this line.
+        # A Secret with the keys accessKeyId and secretAccessKey. For workload identity, set this to null.
         credentialsSecret: s3-access
         # Add region, or endpoint for a service other than AWS.
         bucket: ""

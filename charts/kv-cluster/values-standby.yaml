@@ -1,5 +1,6 @@
 # A standby at a second site. Pass this file after the source's values, which are values-production.yaml with your
 # changes. docs/backup/two-sites/git.md has the steps. Fill in the two empty values, or pass them with --set.
+# For Google or Azure, pass one more file after this one, which sets s3 to null in both destinations.
 
 spec:
   standby:

@@ -19,6 +19,10 @@ spec:
   storage:
     size: 1Gi
 
+# -- Let the quota of 7.5Gi and the memory request of 10Gi in values-production.yaml give way to your own sizes.
+# That file turns this on. See docs/reference/sizing.md.
+adaptSizes: false
+
 # -- Keep the KvCluster when the release is uninstalled.
 keep: false
 
@@ -31,6 +35,23 @@ podMonitor:
   interval: 15s
   # -- Relabeling rules applied to scraped metrics.
   metricRelabelings: []
+
+# OpenShift needs these rules. Elsewhere, the rules of the kv-operator chart already cover the members of all clusters.
+prometheusRule:
+  # -- Create a PrometheusRule with the alerts on this cluster's members, in the cluster's namespace.
+  enabled: false
+  # -- Labels added to the PrometheusRule, to match your Prometheus's ruleSelector.
+  labels: {}
+  # -- Labels added to every alert.
+  alertLabels: {}
+  # -- Names of alerts to disable.
+  exclude: []
+  # -- Base URL of the runbooks. Each alert links to ALERT_NAME.md under this URL.
+  runbookBaseUrl: https://github.com/kvoperator/kvoperator/blob/main/charts/kv-operator/runbooks
+
+# -- Let Helm check that a Prometheus selects the monitor and the rules, and warn in the notes if none does.
+# Helm then fails unless you may list Prometheus objects in all namespaces, and get this release's Namespace.
+checkPrometheus: false
 
 # -- Extra Kubernetes objects to install with the release. Strings are rendered as Helm templates.
 extraObjects: []

@@ -127,6 +127,9 @@ resources:
   requests: { cpu: 50m, memory: 128Mi }
   limits: { memory: 256Mi }
 
+# -- Leave runAsUser, runAsGroup and fsGroup out of podSecurityContext, because OpenShift assigns these IDs itself.
+openshift: false
+
 # -- Security context of the operator pod. The default meets the restricted Pod Security Standard.
 podSecurityContext:
   runAsNonRoot: true
@@ -186,6 +189,9 @@ networkPolicy:
   extraEgress: []
 
 metrics:
+  # -- Let Helm check that a Prometheus selects the monitors and the rules, and warn in the notes if none does.
+  # Helm then fails unless you may list Prometheus objects in all namespaces, and get this release's Namespace.
+  checkPrometheus: false
   podMonitor:
     # -- Create a PodMonitor that scrapes the operator. Requires the Prometheus Operator.
     enabled: false

@@ -20,6 +20,7 @@ spec:
     tolerations: [{ key: stateful, operator: Exists }]
   networkPolicy: { enabled: true }
 podMonitor: { enabled: true, labels: { release: prometheus } }
+prometheusRule: { enabled: true, labels: { release: prometheus }, exclude: [KvMemberFragmented] }
 extraObjects:
   - apiVersion: v1
     kind: ConfigMap

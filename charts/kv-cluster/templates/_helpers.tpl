@@ -23,28 +23,3 @@ annotations:
   {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end -}}
-
-{{- /*
-The spec. The quota of the values files must not lower that of an existing cluster. So it is omitted beside a size of
-the user's own, and an upgrade respects changes made with kubectl. Unusual units tell the files' amounts from a user's.
-*/ -}}
-{{- define "kv-cluster.spec" -}}
-{{- $spec := deepCopy .Values.spec -}}
-{{- $storage := $spec.storage | default dict -}}
-{{- if eq (toString $storage.quota) "7864320Ki" -}}
-  {{- $live := dict -}}
-  {{- if .Release.IsUpgrade -}}
-    {{- $namespace := default .Release.Namespace .Values.namespaceOverride -}}
-    {{- $live = lookup "kvoperator.io/v1" "KvCluster" $namespace (include "kv-cluster.name" .) -}}
-  {{- end -}}
-  {{- $hasOwnSize := ne (toString $storage.size) "20480Mi" -}}
-  {{- $hasLargerDefault := gt (dig "status" "defaultQuota" 0 $live | int64) (mul 7864320 1024) -}}
-  {{- $liveQuota := dig "spec" "storage" "quota" $storage.quota $live -}}
-  {{- if ne $liveQuota $storage.quota -}}
-    {{- $_ := set $storage "quota" $liveQuota -}}
-  {{- else if or $hasOwnSize $hasLargerDefault -}}
-    {{- $_ := unset $storage "quota" -}}
-  {{- end -}}
-{{- end -}}
-{{- toYaml $spec -}}
-{{- end -}}

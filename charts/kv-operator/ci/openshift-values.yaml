@@ -1,2 +1,2 @@
 # OpenShift's restricted-v2 assigns the user and the groups, and rejects a pod that names others.
-podSecurityContext: { runAsUser: null, runAsGroup: null, fsGroup: null }
+openshift: true

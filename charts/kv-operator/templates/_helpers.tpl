@@ -77,6 +77,18 @@ default
 {{- if and (has .Values.image.pullPolicy (list "" "Never")) (not .Values.members.registry) (eq .Values.members.repository "kvoperator/kv-node") }}true{{ end -}}
 {{- end -}}
 
+{{- /*
+The value openshift is a switch, although null would remove the IDs too, because Helm before 3.20.1 and 4.1.3 loses a
+null when it merges new values with the stored ones.
+*/ -}}
+{{- define "kv-operator.podSecurityContext" -}}
+{{- if .Values.openshift -}}
+{{- toYaml (omit (.Values.podSecurityContext | default dict) "runAsUser" "runAsGroup" "fsGroup") -}}
+{{- else -}}
+{{- toYaml .Values.podSecurityContext -}}
+{{- end -}}
+{{- end -}}
+
 {{- define "kv-operator.image" -}}
 {{- with .Values.image -}}
 {{- with .registry }}{{ . }}/{{ end }}{{ .repository }}

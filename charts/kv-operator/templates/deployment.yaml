@@ -43,7 +43,7 @@ spec:
       priorityClassName: {{ . | quote }}
       {{- end }}
       securityContext:
-        {{- toYaml .Values.podSecurityContext | nindent 8 }}
+        {{- include "kv-operator.podSecurityContext" . | nindent 8 }}
       containers:
         - name: kv-operator
           image: {{ include "kv-operator.image" . }}

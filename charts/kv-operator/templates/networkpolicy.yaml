@@ -23,9 +23,12 @@ spec:
     {{- end }}
   {{- if .egress.enabled }}
   egress:
+    # DNS. A policy sees the port of the DNS pods, which is 5353 on OpenShift.
     - ports:
         - { port: 53, protocol: UDP }
         - { port: 53, protocol: TCP }
+        - { port: 5353, protocol: UDP }
+        - { port: 5353, protocol: TCP }
     - ports:
         {{- range .egress.apiServerPorts }}
         - { port: {{ . }}, protocol: TCP }

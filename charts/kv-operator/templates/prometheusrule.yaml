@@ -2,16 +2,8 @@
 {{- if .enabled }}
 {{- $groups := list }}
 {{- range $path, $_ := $.Files.Glob "files/alerts/*.yaml" }}
-{{- $rules := list }}
 {{- $text := $.Files.Get $path | replace "OPERATOR_NAMESPACE" (include "kv-operator.namespace" $) }}
-{{- range $rule := fromYamlArray $text }}
-{{- if not (has $rule.alert $.Values.metrics.prometheusRule.exclude) }}
-{{- $url := printf "%s/%s.md" (trimSuffix "/" $.Values.metrics.prometheusRule.runbookBaseUrl) $rule.alert }}
-{{- $_ := set $rule.annotations "runbook_url" $url }}
-{{- $_ := set $rule "labels" (merge (dict) $.Values.metrics.prometheusRule.alertLabels $rule.labels) }}
-{{- $rules = append $rules $rule }}
-{{- end }}
-{{- end }}
+{{- $rules := include "kv-operator.alerts" (dict "text" $text "options" $.Values.metrics.prometheusRule) | fromJsonArray }}
 {{- if $rules }}
 {{- $groups = append $groups (dict "name" (printf "kvoperator.%s" (base $path | trimSuffix ".yaml")) "rules" $rules) }}
 {{- end }}

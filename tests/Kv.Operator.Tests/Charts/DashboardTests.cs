@@ -19,6 +19,13 @@ public sealed class DashboardTests : IDisposable
         PanelsOf(JsonFields.ParseObject(File.ReadAllText(path)))
             .SelectMany(panel => panel.Items("targets").Select(target => target.Text("expr") ?? "")));
 
+    /// <summary>The selectors from which the dashboards' variables take their values.</summary>
+    public static IEnumerable<string> VariableSelectors() => Directory.EnumerateFiles(Folder, "*.json")
+        .SelectMany(path => JsonFields.ParseObject(File.ReadAllText(path)).Items("templating", "list"))
+        .Where(variable => variable.Text("type") == "query")
+        .Select(variable => variable.Text("query", "query")!)
+        .Select(query => query["label_values(".Length..query.LastIndexOf(',')]);
+
     [Theory]
     [MemberData(nameof(Files))]
     public void Panels_have_titles_units_and_distinct_positions(string name)

@@ -27,7 +27,7 @@ public sealed class NetworkTests : IDisposable
         Assert.Equal(PortsOf(Pod(rendered)).Order(), ingress.SelectMany(Ports).Order());
         Assert.Equal([null, "prometheus"], ingress.Select(rule =>
             rule.Items("from").FirstOrDefault().Text("podSelector", "matchLabels", "app")));
-        Assert.Equal([53, 53], Ports(egress[0]));
+        Assert.Equal([53, 53, 5353, 5353], Ports(egress[0]));
         Assert.Equal([443, 6443], Ports(egress[1]));
         Assert.Equal("10.0.0.1/32", egress[1].Items("to").Single().Text("ipBlock", "cidr"));
         Assert.Equal([ClusterLayout.ClientPort, ClusterLayout.MetricsPort], Ports(egress[2]));

@@ -31,4 +31,33 @@ public sealed class QuotaUpgradeTests(ApiServerFixture api) : IClassFixture<ApiS
         string ownQuota = quota == "7864320Ki" ? "" : quota;
         Assert.Equal($"40Gi/{ownQuota}", await api.Kubectl.RunAsync("get", "kvc/demo", space, Sizes));
     }
+
+    /// <param name="before">The storage values of the installation, which does not use the production file.</param>
+    /// <param name="own">The storage values that the upgrade sets on top of the production file.</param>
+    [Theory]
+    [InlineData("""{"size":"20480Mi","quota":"7864320Ki"}""", "{}", "20Gi/7.5Gi")]
+    [InlineData("""{"size":"20480Mi","quota":"7864320Ki"}""", """{"size":"40Gi"}""", "40Gi/")]
+    [InlineData("""{"size":"20Gi","quota":"9Gi"}""", "{}", "20Gi/9Gi")]
+    [InlineData("""{"size":"20Gi"}""", """{"size":"20Gi"}""", "20Gi/")]
+    [InlineData("""{"size":"40Gi","quota":"7.5Gi"}""", """{"size":"40Gi","quota":"7.5Gi"}""", "40Gi/7.5Gi")]
+    public async Task An_upgrade_to_the_production_file_keeps_the_quota(string before, string own, string expected)
+    {
+        await api.ClustersDefinedAsync();
+        string space = $"--namespace={await api.NamespaceAsync()}";
+        using var helm = new Helm(api.Kubectl.Kubeconfig);
+        await helm.RunAsync("install", "demo", ChartFiles.Cluster, space, $"--set-json=spec.storage={before}");
+        if (!before.Contains("quota", StringComparison.Ordinal))
+        {
+            const string Default = """{"status":{"defaultQuota":16106127360}}"""; // The operator records 75% of 20Gi.
+            await api.Kubectl.RunAsync(
+                "patch", "kvc/demo", space, "--subresource=status", "--type=merge", "-p", Default);
+        }
+
+        string[] production = ValuesFiles.FlagsFor(ChartFiles.Cluster, ValuesFiles.Production);
+        string ownValues = $$"""--set-json={"spec":{"storage":{{own}} } }""";
+        await helm.RunAsync(["upgrade", "demo", ChartFiles.Cluster, space, .. production, ownValues]);
+
+        const string Sizes = "-ojsonpath={.spec.storage.size}/{.spec.storage.quota}";
+        Assert.Equal(expected, await api.Kubectl.RunAsync("get", "kvc/demo", space, Sizes));
+    }
 }

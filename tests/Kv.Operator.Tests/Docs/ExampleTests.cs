@@ -12,6 +12,7 @@ namespace Kv.Operator.Tests.Docs;
 public sealed partial class ExampleTests(ApiServerFixture api) : IClassFixture<ApiServerFixture>, IDisposable
 {
     private const string ChartValues = "# Values for the kv-operator chart\n";
+    private const string ClusterChartValues = "# Values for the kv-cluster chart";
 
     private readonly TempDirectory _folder = new();
 
@@ -43,6 +44,9 @@ public sealed partial class ExampleTests(ApiServerFixture api) : IClassFixture<A
             return;
         }
 
+        if (yaml.StartsWith(ClusterChartValues, StringComparison.Ordinal))
+            yaml = await RenderClusterAsync(yaml);
+
         await api.ClustersDefinedAsync();
         string space = await api.NamespaceAsync();
         (int code, string output, string error) = await api.Kubectl.TryAsync(
@@ -55,6 +59,20 @@ public sealed partial class ExampleTests(ApiServerFixture api) : IClassFixture<A
     public void There_are_examples() => Assert.InRange(Examples.Count, 8, 80);
 
     public void Dispose() => _folder.Dispose();
+
+    /// <summary>Returns the KvCluster that the values give on top of the production values.</summary>
+    private async Task<string> RenderClusterAsync(string yaml)
+    {
+        await File.WriteAllTextAsync(_folder["own.yaml"], yaml);
+        await File.WriteAllTextAsync(_folder["filled.yaml"], ValuesFiles.FilledIn);
+        using var helm = new Helm();
+        string rendered = await helm.RunAsync(
+            "template", "demo", ChartFiles.Cluster, "--show-only", "templates/cluster.yaml",
+            "--values", Path.Combine(ChartFiles.Cluster, ValuesFiles.Production),
+            "--values", _folder["filled.yaml"], "--values", _folder["own.yaml"]);
+        string manifest = rendered[rendered.IndexOf("apiVersion:", StringComparison.Ordinal)..];
+        return manifest.Replace("  namespace: \"default\"\n", "", StringComparison.Ordinal);
+    }
 
     /// <summary>Completes a YAML fragment to a full object.</summary>
     private static string Whole(string yaml)

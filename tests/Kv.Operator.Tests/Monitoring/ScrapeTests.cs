@@ -11,7 +11,8 @@ using Kv.Testing;
 namespace Kv.Operator.Tests.Monitoring;
 
 /// <summary>A real Prometheus scrapes the operator, a healthy cluster and an etcd. All scrapes must succeed, every
-/// dashboard panel must have data, every alert's metrics must exist, and no alert may fire.</summary>
+/// dashboard panel must have data for the cluster and none for etcd, every alert's metrics must exist, and no alert may
+/// fire.</summary>
 [Collection(ScenarioCollection.Name)]
 [OutsideGate("AlertTests, DashboardTests and ClusterMetricsTests check the same files without Prometheus.")]
 public sealed partial class ScrapeTests(MonitoredSandbox site) : IClassFixture<MonitoredSandbox>
@@ -25,15 +26,6 @@ public sealed partial class ScrapeTests(MonitoredSandbox site) : IClassFixture<M
     private static readonly string[] EmptyWhileWell =
         ["Degraded clusters by reason", "Failed gRPC requests", "Peer send failures"];
 
-    /// <summary>Panels without data for a single etcd with no operator. etcd measures range latency only since 3.6.
-    /// </summary>
-    private static readonly string[] EmptyForEtcd =
-    [
-        "Size by prefix", "History by prefix", "Writes by prefix", "Keys by prefix", "Requests by caller",
-        "Responses by caller",
-        .. EmptyWhileWell, "Clusters", "Peer round-trip time, p99", "Peer traffic", "Range latency",
-    ];
-
     private static readonly string[] NotWhileWell =
     [
         "kv_node_quota_bytes", "kv_node_quota_bytes_max", "kv_node_quota_history_bytes",
@@ -43,7 +35,7 @@ public sealed partial class ScrapeTests(MonitoredSandbox site) : IClassFixture<M
     ];
 
     [Fact]
-    public async Task Every_panel_has_data_for_a_cluster_and_an_etcd_and_no_alert_fires()
+    public async Task Every_panel_has_data_for_a_cluster_but_not_for_an_etcd_and_no_alert_fires()
     {
         await site.ApplyAsync(
             "demo",
@@ -67,10 +59,12 @@ public sealed partial class ScrapeTests(MonitoredSandbox site) : IClassFixture<M
             await LoadAsync(await site.UrlOfAsync("demo-0"), folder["ours.db"]);
             await LoadAsync($"http://{client}", folder["etcd.db"]);
             await site.UntilAsync("scraped", async () => Lines(await UnwellTargetsAsync()));
-            await site.UntilAsync("shown", async () => Lines(await EmptyAsync("default", "demo", All, EmptyWhileWell)));
-            await site.UntilAsync("shown", async () => Lines(await EmptyAsync("old", "etcd", OfMembers, EmptyForEtcd)));
+            await site.UntilAsync("shown", async () => Lines(await EmptyAsync("default", "demo")));
 
+            Assert.NotEmpty(await site.Prometheus.QueryAsync("etcd_server_has_leader{job='etcd'}"));
+            Assert.Empty(await ShownAsync("old", "etcd", OfMembers));
             Assert.Empty(await MissingForAlertsAsync());
+            Assert.Equal(["demo 3", "kv-operator 2"], await RunQueryOfPageAsync());
             Assert.Empty(await site.Prometheus.FiringAsync());
             Assert.Empty(site.Prometheus.Complaints);
         }
@@ -79,6 +73,16 @@ public sealed partial class ScrapeTests(MonitoredSandbox site) : IClassFixture<M
             etcd.Kill();
             await etcd.WaitForExitAsync();
         }
+    }
+
+    /// <summary>Runs the query with which the manual proves the scrape, and returns each job with its count.</summary>
+    private async Task<IEnumerable<string>> RunQueryOfPageAsync()
+    {
+        string page = await File.ReadAllTextAsync(Path.Combine(ChartFiles.Root, "docs", "operate", "monitoring.md"));
+        string query = page.Split("```promql")[1].Split("```")[0];
+        return (await site.Prometheus.QueryAsync(query))
+            .Select(series => $"{series.Text("metric", "job")} {series["value"]![1]}")
+            .Select(line => line.Replace("podMonitor/site/rel-", "", StringComparison.Ordinal)).Order();
     }
 
     /// <summary>Sends requests of every kind that the panels show.</summary>
@@ -123,23 +127,12 @@ public sealed partial class ScrapeTests(MonitoredSandbox site) : IClassFixture<M
     }
 
     /// <summary>The dashboard variables and panels whose queries return no data.</summary>
-    private async Task<IReadOnlyList<string>> EmptyAsync(
-        string space, string job, IReadOnlyList<string> dashboards, IReadOnlyList<string> allowed)
+    private async Task<IReadOnlyList<string>> EmptyAsync(string space, string job)
     {
         var empty = new List<string>();
-        foreach (string name in dashboards)
+        foreach (string name in All)
         {
-            JsonObject dashboard = JsonFields.ParseObject(await File.ReadAllTextAsync(
-                Path.Combine(ChartFiles.Operator, "files", "dashboards", name)));
-            IEnumerable<(string Title, string Text)> asked =
-            [
-                .. dashboard.Items("templating", "list")
-                    .Select(each => LabelValues().Match(each.Text("definition") ?? "")).Where(each => each.Success)
-                    .Select(each => ("variable", $"group by ({each.Groups[2]}) ({each.Groups[1]})")),
-                .. dashboard.Items("panels").SelectMany(panel => panel.Items("targets")
-                    .Select(target => (panel.Text("title")!, target.Text("expr")!))),
-            ];
-            foreach ((string title, string text) in asked.Where(each => !allowed.Contains(each.Title)))
+            foreach ((string title, string text) in QueriesOf(name).Where(each => !EmptyWhileWell.Contains(each.Title)))
             {
                 if ((await site.Prometheus.QueryAsync(In(name, space, job, text))).Count == 0)
                     empty.Add($"{name}: {title}: {text}");
@@ -147,6 +140,38 @@ public sealed partial class ScrapeTests(MonitoredSandbox site) : IClassFixture<M
         }
 
         return empty;
+    }
+
+    /// <summary>The dashboard variables and panels that have data for this namespace.</summary>
+    private async Task<IReadOnlyList<string>> ShownAsync(string space, string job, IReadOnlyList<string> dashboards)
+    {
+        var shown = new List<string>();
+        foreach (string name in dashboards)
+        {
+            foreach ((string title, string text) in QueriesOf(name))
+            {
+                bool isForOneNamespace = text.Contains("$namespace", StringComparison.Ordinal);
+                string query = In(name, space, job, text).Replace(" or vector(0)", "", StringComparison.Ordinal);
+                if (isForOneNamespace && (await site.Prometheus.QueryAsync(query)).Count > 0)
+                    shown.Add($"{name}: {title}: {text}");
+            }
+        }
+
+        return shown;
+    }
+
+    private static IEnumerable<(string Title, string Text)> QueriesOf(string name)
+    {
+        JsonObject dashboard = JsonFields.ParseObject(
+            File.ReadAllText(Path.Combine(ChartFiles.Operator, "files", "dashboards", name)));
+        return
+        [
+            .. dashboard.Items("templating", "list")
+                .Select(each => LabelValues().Match(each.Text("definition") ?? "")).Where(each => each.Success)
+                .Select(each => ("variable", $"group by ({each.Groups[2]}) ({each.Groups[1]})")),
+            .. dashboard.Items("panels").SelectMany(panel => panel.Items("targets")
+                .Select(target => (panel.Text("title")!, target.Text("expr")!))),
+        ];
     }
 
     /// <summary>Substitutes dashboard variables as Grafana does. The operator's own metrics are in its own namespace.

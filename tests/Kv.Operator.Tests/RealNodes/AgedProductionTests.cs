@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 using Etcdserverpb;
 using Grpc.Core;
 using k8s.Models;
@@ -13,15 +14,20 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
-/// <summary>Runs the production values with a twentieth of their volume, quota and memory. These nodes enforce the
-/// memory limit, but not the size of a volume.</summary>
+/// <summary>Runs the production values with a twentieth of their volume, quota and memory. <c>KV_AGED_SCALE</c> sets
+/// another divisor, and 1 is the full size. These nodes enforce the memory limit, but not the size of a volume.
+/// </summary>
 [OutsideGate("CatchUpTests simulates slow and full members, and SizingTests checks the production values.")]
 public sealed class AgedProductionTests(ITestOutputHelper output) : RealNodeTest
 {
     private const string Name = "demo";
-    private const int Scale = 20;
+    private const int DefaultScale = 20;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
+    private static readonly int Scale = int.Parse(
+        Environment.GetEnvironmentVariable("KV_AGED_SCALE") ?? $"{DefaultScale}", CultureInfo.InvariantCulture);
+
+    /// <summary>Ten minutes at the default scale, and 50 at the full size.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(Math.Max(10, 50 / Scale));
 
     private readonly Stopwatch _clock = Stopwatch.StartNew();
 
@@ -121,7 +127,7 @@ public sealed class AgedProductionTests(ITestOutputHelper output) : RealNodeTest
     }
 
     /// <summary>Waits for a ready cluster with backups and without a warning about its size. No member, archiver or
-    /// Job may have run out of memory.</summary>
+    /// Job may have run out of memory, and the kubelet must have no reason to evict a member.</summary>
     private async Task<V1KvCluster> UntilSoundAsync(ScenarioCluster cluster, string step)
     {
         string[] conditions = ["StorageReady", "BackupReady", "ArchiveReady"];
@@ -130,7 +136,17 @@ public sealed class AgedProductionTests(ITestOutputHelper output) : RealNodeTest
             now => ScenarioCluster.IsReady(now) && conditions.All(type => ScenarioCluster.IsTrue(now, type)),
             Patience);
         Assert.DoesNotContain("OOMKilled", await KubectlAsync("get", "pods", "-o", "json"), StringComparison.Ordinal);
+        Assert.Equal("AllBound", sound.Status.Conditions!.Single(each => each.Type == "StorageReady").Reason);
+        Assert.All(cluster.Pods, MustNotExceedRequest);
         output.WriteLine($"{_clock.Elapsed.TotalSeconds:f0} s: {step}");
         return sound;
+    }
+
+    /// <summary>The kubelet first evicts the pods that use more than they request. A member cannot, if the kernel
+    /// holds it to a limit that equals its request.</summary>
+    private static void MustNotExceedRequest(V1Pod member)
+    {
+        V1ResourceRequirements resources = member.Spec.Containers[0].Resources;
+        Assert.Equal(resources.Limits["memory"].ToInt64(), resources.Requests["memory"].ToInt64());
     }
 }

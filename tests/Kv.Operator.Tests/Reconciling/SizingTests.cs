@@ -27,6 +27,10 @@ public sealed class SizingTests : IDisposable
             Assert.True(2 * sizes.Volume >= 5 * sizes.Quota);
             Assert.True(StoreSizing.FitsMemory(sizes.Quota, sizes.Limit));
         });
+
+        // Only the control plane's file leaves the memory to the operator's defaults.
+        Assert.All(rows.Where(row => row.Name != ControlPlane), row =>
+            Assert.Equal(row.Sizes.Limit, row.Sizes.Request));
     }
 
     [Theory]
@@ -52,17 +56,35 @@ public sealed class SizingTests : IDisposable
     /// <param name="quota">What these values gave when the files had a size of 10Gi and no quota.</param>
     [Theory]
     [InlineData(Production, "keep=true", "7.5Gi")]
-    [InlineData(Production, "spec.storage.size=20Gi", "15Gi")]
+    [InlineData(Production, "spec.storage.size=40Gi", "30Gi")]
     [InlineData(Production, "spec.storage.size=4Gi", "3Gi")]
     [InlineData(Production, "spec.storage.quota=9Gi", "9Gi")]
     [InlineData(Production, "spec.storage.size=40Gi,spec.storage.quota=7680Mi", "7.5Gi")]
+    [InlineData(Production, "spec.storage.size=40Gi,adaptSizes=false", "7.5Gi")]
     [InlineData(ControlPlane, "keep=true", "7.5Gi")]
+    [InlineData(ControlPlane, "spec.storage.size=20Gi", "15Gi")]
     [InlineData(ControlPlane, "spec.storage.size=100Gi", "32Gi")]
     public async Task The_values_files_keep_the_quota_of_earlier_releases(string file, string own, string quota)
     {
         V1KvCluster cluster = await RenderAsync(_helm, file, "--set", own);
 
         Assert.Equal(BytesOf(quota), new ClusterLayout(cluster, new OperatorDefaults()).QuotaBytes);
+    }
+
+    [Theory]
+    [InlineData("limits.memory=4Gi", "4Gi")]
+    [InlineData("limits.memory=9.5Gi", "9.5Gi")]
+    [InlineData("limits.memory=10G", "10G")]
+    [InlineData("limits.memory=4e9", "4G")]
+    [InlineData("limits.memory=4294967296", "4Gi")]
+    [InlineData("limits.memory=10241Mi", "10Gi")]
+    [InlineData("limits.memory=1Ti", "10Gi")]
+    [InlineData("requests.memory=1Gi", "1Gi")]
+    public async Task The_memory_request_of_the_production_values_follows_a_lower_limit(string own, string request)
+    {
+        V1KvCluster cluster = await RenderAsync(_helm, Production, "--set", $"spec.resources.{own}");
+
+        Assert.Equal(BytesOf(request), cluster.Spec.Resources!.Requests["memory"].ToInt64());
     }
 
     [Fact]

@@ -19,7 +19,7 @@ namespace Kv.Operator.Tests.Sandbox;
 public sealed class SharedApiServer : IAsyncDisposable
 {
     internal const string AdminToken = "admin-of-the-tests";
-    private const string GuestToken = "guest-of-the-tests";
+    internal const string GuestToken = "guest-of-the-tests";
 
     private readonly TempDirectory _folder = new();
     private readonly Lazy<Task> _started;

@@ -23,7 +23,7 @@ spec:
     {{- toYaml . | nindent 4 }}
   {{- end }}
   securityContext:
-    {{- toYaml .Values.podSecurityContext | nindent 4 }}
+    {{- include "kv-operator.podSecurityContext" . | nindent 4 }}
   containers:
     - name: ready
       image: {{ include "kv-operator.image" . }}
