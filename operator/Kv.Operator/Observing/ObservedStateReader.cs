@@ -38,8 +38,8 @@ public static class ObservedStateReader
                 exit is ExitReason.DatabaseDamaged or ExitReason.LogDamaged or ExitReason.EntriesLost,
             LacksRoomToRepair = exit == ExitReason.NoRoomToRepair,
             HadFullDisk = exit == ExitReason.DiskFull,
-            MemoryLimitBytes = BytesOf(ResourcesOf(pod)?.Limits, "memory"),
-            MemoryRequestBytes = BytesOf(ResourcesOf(pod)?.Requests, "memory"),
+            MemoryLimitBytes = BytesOf(ResourcesOf(pod).Limits, "memory"),
+            MemoryRequestBytes = BytesOf(ResourcesOf(pod).Requests, "memory"),
             Trouble = problem,
             ClientPort = MemberPod.ModeOf(pod, TlsPort.Client),
             PeerPort = MemberPod.ModeOf(pod, TlsPort.Peer),
@@ -101,8 +101,9 @@ public static class ObservedStateReader
     private static V1ContainerStatus? NodeOf(V1Pod pod) =>
         pod.Status.ContainerStatuses?.FirstOrDefault(container => container.Name == MemberPod.Container);
 
-    private static V1ResourceRequirements? ResourcesOf(V1Pod pod) =>
-        pod.Spec.Containers?.FirstOrDefault(container => container.Name == MemberPod.Container)?.Resources;
+    private static V1ResourceRequirements ResourcesOf(V1Pod pod) =>
+        pod.Spec.Containers?.FirstOrDefault(container => container.Name == MemberPod.Container)?.Resources
+        ?? new V1ResourceRequirements();
 
     private static V1ContainerStatus? UnreadySidecarOf(V1Pod pod) =>
         pod.Status.ContainerStatuses?.FirstOrDefault(each => each is { Name: not MemberPod.Container, Ready: false })

@@ -192,7 +192,11 @@ internal static partial class Diagnosis
 
     private static bool IsExpected(ClusterView cluster, string type, string reason)
     {
-        if (reason is "Forming" or "Hibernated" or "NoneYet" or "Starting" or "Prepared" or "AllBound")
+        if (reason is "Forming" or "Hibernated" or "NoneYet" or "Starting" or "Prepared")
+            return true;
+
+        // While StorageReady is true, any reason but this one is a warning.
+        if (reason == "AllBound")
             return true;
         if (type == "ArchiveReady" && reason == "Archiving")
             return true;
