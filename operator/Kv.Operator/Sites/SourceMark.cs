@@ -14,6 +14,10 @@ internal static class SourceMark
     private static readonly TimeSpan BetweenAttempts = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan HurryFor = TimeSpan.FromDays(3);
 
+    /// <summary>The command lists the whole archive, which can have millions of files. It gives up by itself if the
+    /// bucket does not answer, so this long limit does not delay the next attempt.</summary>
+    private static readonly TimeSpan RunMax = TimeSpan.FromHours(1);
+
     /// <summary>A standby may have credentials that only read. Those of its own archive can write.</summary>
     public static BackupFolder FolderOf(ClusterLayout layout)
     {
@@ -75,6 +79,7 @@ internal static class SourceMark
     private static V1Job Build(ClusterLayout layout, string name, string[] flags)
     {
         V1Job job = FolderOf(layout).Job(name, ["archive", "mark-replaced", StandbyPod.FromFlag(layout), .. flags]);
+        JobDeadline.Set(job, JobDeadline.ShortStartMax, RunMax);
         job.Spec.Template.Spec.Containers[0].Env.Add(StandbyPod.IdentityVariable(layout));
         return job;
     }
