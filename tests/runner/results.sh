@@ -135,7 +135,7 @@ run_tests() { # PROJECT FILTER...
 # "dotnet test" writes a report for each test program, but has only one exit code for all of them.
 count_quick_reports() {
     local file project report
-    for file in "$quick_reports"/*.xunit; do
+    for file in "$quick_reports"/*.xunit.xml; do
         [ -f "$file" ] || continue
         grep -aq '<test ' "$file" || continue # a project without quick tests
         project=$(grep -aoE -m 1 'Kv\.[A-Za-z]+\.Tests\.dll' "$file" | head -n 1)
