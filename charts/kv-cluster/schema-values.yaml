@@ -20,9 +20,10 @@ properties:
     type: object
     additionalProperties: { type: string }
   annotations: { description: Annotations added to the KvCluster., type: object, additionalProperties: { type: string } }
-  adaptSizes:
-    description: Let the quota and the memory request of values-production.yaml give way to your own sizes.
-    type: boolean
+  quotaForSize:
+    description: The storage quota for each volume size. It applies unless spec.storage.quota is set.
+    type: object
+    additionalProperties: { type: string, pattern: '^[0-9]+(\.[0-9]+)?([KMGT]i|[kMGT])?$' }
   keep: { description: Keep the KvCluster when the release is uninstalled., type: boolean }
   podMonitor:
     type: object

@@ -3,15 +3,13 @@
 
 # helm uninstall leaves the cluster running.
 keep: true
-# If you change only the size, the quota below gives way to the default, which is 75% of the size. If you lower only the
-# memory limit, the request follows. helm upgrade keeps a larger quota that the cluster already has.
-adaptSizes: true
+# A volume of 20Gi gets a quota of 7.5Gi, so that it holds two databases and the log. If you choose another size, also
+# set spec.storage.quota, as in docs/reference/sizing.md. Otherwise the quota is 75% of that size.
+quotaForSize: { 20Gi: 7.5Gi }
 spec:
   replicas: 3
   storage:
-    # 20 GiB hold two databases of 7.5 GiB and the log. Change both together, as in docs/reference/sizing.md.
     size: 20Gi
-    quota: 7.5Gi
   resources:
     # The memory includes the page cache, which should hold all data. Keep the request equal to the limit, because a
     # kubelet that is short of memory evicts the pods that use more than they request.

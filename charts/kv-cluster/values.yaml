@@ -19,9 +19,9 @@ spec:
   storage:
     size: 1Gi
 
-# -- Let the quota of 7.5Gi and the memory request of 10Gi in values-production.yaml give way to your own sizes.
-# That file turns this on. See docs/reference/sizing.md.
-adaptSizes: false
+# -- The storage quota for each volume size, such as `{ 20Gi: 7.5Gi }`. It applies unless you set spec.storage.quota, and
+# helm upgrade does not let it lower the quota of an existing cluster. See docs/reference/sizing.md.
+quotaForSize: {}
 
 # -- Keep the KvCluster when the release is uninstalled.
 keep: false

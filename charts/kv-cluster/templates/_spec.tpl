@@ -3,9 +3,7 @@
 {{- $spec := deepCopy .Values.spec -}}
 {{- include "kv-cluster.dropNullStores" $spec -}}
 {{- include "kv-cluster.adaptQuota" (dict "root" . "storage" ($spec.storage | default dict)) -}}
-{{- if .Values.adaptSizes -}}
-  {{- include "kv-cluster.adaptMemoryRequest" ($spec.resources | default dict) -}}
-{{- end -}}
+{{- include "kv-cluster.adaptMemoryRequest" ($spec.resources | default dict) -}}
 {{- toYaml $spec -}}
 {{- end -}}
 
@@ -34,33 +32,36 @@ only if the chart's own values.yaml has the key, but these keys come from files 
 The quota of a values file must not lower the quota of an existing cluster. So it is omitted beside a size of the user's
 own, and an upgrade keeps a larger default quota, or a quota that was set with kubectl.
 
-A file marks its quota in one of two ways. values-production.yaml sets adaptSizes. values-control-plane.yaml, and the
-production values of release 10.5.0, write the same amounts in unusual units. Any other quota is the user's own.
+values-production.yaml gives its quota in quotaForSize. values-control-plane.yaml, and the production values of release
+10.5.0, mark theirs in another way: they write 20Gi and 7.5Gi in unusual units. Any other quota is the user's own.
 */ -}}
 {{- define "kv-cluster.adaptQuota" -}}
 {{- $root := .root -}}
 {{- $storage := .storage -}}
 {{- $quotaInUnusualUnits := "7864320Ki" -}}
-{{- $quota := toString $storage.quota -}}
-{{- $isMarkedByUnits := eq $quota $quotaInUnusualUnits -}}
-{{- $isMarkedByValue := and $root.Values.adaptSizes (eq $quota "7.5Gi") -}}
-{{- if or $isMarkedByUnits $isMarkedByValue -}}
+{{- $fileQuotas := dict -}}
+{{- if eq (toString $storage.quota) $quotaInUnusualUnits -}}
+  {{- $fileQuotas = dict "20480Mi" $quotaInUnusualUnits -}}
+{{- else if not $storage.quota -}}
+  {{- $fileQuotas = $root.Values.quotaForSize | default dict -}}
+{{- end -}}
+{{- if $fileQuotas -}}
   {{- $live := dict -}}
   {{- if $root.Release.IsUpgrade -}}
     {{- $namespace := default $root.Release.Namespace $root.Values.namespaceOverride -}}
     {{- $live = lookup "kvoperator.io/v1" "KvCluster" $namespace (include "kv-cluster.name" $root) -}}
   {{- end -}}
-  {{- $liveSize := dig "spec" "storage" "size" "" $live -}}
   {{- $liveQuota := dig "spec" "storage" "quota" "" $live -}}
+  {{- $liveDefault := dig "status" "defaultQuota" 0 $live | float64 -}}
+  {{- $fileQuota := get $fileQuotas (toString $storage.size) -}}
 
-  {{- $hasOtherLiveQuota := not (has $liveQuota (list "" $quota $quotaInUnusualUnits)) -}}
-  {{- $isAlreadyLive := and $isMarkedByValue (eq $liveQuota $quota) (eq $liveSize (toString $storage.size)) -}}
-  {{- $hasOwnSize := ne (toString $storage.size) (ternary "20480Mi" "20Gi" $isMarkedByUnits) -}}
-  {{- $hasLargerDefault := gt (dig "status" "defaultQuota" 0 $live | int64) (mul 7864320 1024) -}}
-  {{- if or $hasOtherLiveQuota $isAlreadyLive -}}
+  {{- $_ := unset $storage "quota" -}}
+  {{- if not (has $liveQuota (concat (list "" $quotaInUnusualUnits) (values $fileQuotas))) -}}
     {{- $_ := set $storage "quota" $liveQuota -}}
-  {{- else if or $hasOwnSize $hasLargerDefault -}}
-    {{- $_ := unset $storage "quota" -}}
+  {{- else if $fileQuota -}}
+    {{- if le $liveDefault (include "kv-cluster.bytes" $fileQuota | float64) -}}
+      {{- $_ := set $storage "quota" $fileQuota -}}
+    {{- end -}}
   {{- end -}}
 {{- end -}}
 {{- end -}}

@@ -60,7 +60,7 @@ public sealed class SizingTests : IDisposable
     [InlineData(Production, "spec.storage.size=4Gi", "3Gi")]
     [InlineData(Production, "spec.storage.quota=9Gi", "9Gi")]
     [InlineData(Production, "spec.storage.size=40Gi,spec.storage.quota=7680Mi", "7.5Gi")]
-    [InlineData(Production, "spec.storage.size=40Gi,adaptSizes=false", "7.5Gi")]
+    [InlineData(Production, "spec.storage.size=40Gi,spec.storage.quota=7.5Gi", "7.5Gi")]
     [InlineData(ControlPlane, "keep=true", "7.5Gi")]
     [InlineData(ControlPlane, "spec.storage.size=20Gi", "15Gi")]
     [InlineData(ControlPlane, "spec.storage.size=100Gi", "32Gi")]
