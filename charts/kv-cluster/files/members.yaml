@@ -2,7 +2,7 @@
 - alert: KvMemberNoLeader
   expr: >-
     etcd_server_has_leader == 0
-    and on (namespace, job, instance) kv_node_requests_in_flight
+    and on (namespace, job, instance) (kv_node_requests_in_flight or up{container="kv-node"})
   for: 1m
   labels: { severity: critical }
   annotations:
@@ -14,7 +14,7 @@
   expr: >-
     max by (namespace, job) (
       increase(etcd_server_leader_changes_seen_total[15m])
-      and on (namespace, job, instance) kv_node_requests_in_flight) >= 4
+      and on (namespace, job, instance) (kv_node_requests_in_flight or up{container="kv-node"})) >= 4
   for: 5m
   labels: { severity: warning }
   annotations:
@@ -25,7 +25,7 @@
   expr: >-
     sum by (namespace, job) (
       increase(etcd_server_proposals_failed_total[15m])
-      and on (namespace, job, instance) kv_node_requests_in_flight) > 5
+      and on (namespace, job, instance) (kv_node_requests_in_flight or up{container="kv-node"})) > 5
   for: 5m
   labels: { severity: warning }
   annotations:
@@ -36,9 +36,9 @@
   expr: >-
     max by (namespace, job) (
       etcd_server_proposals_committed_total
-      and on (namespace, job, instance) kv_node_requests_in_flight)
+      and on (namespace, job, instance) (kv_node_requests_in_flight or up{container="kv-node"}))
     - on (namespace, job) group_right () etcd_server_proposals_applied_total > 5000
-    and on (namespace, job, instance) kv_node_requests_in_flight
+    and on (namespace, job, instance) (kv_node_requests_in_flight or up{container="kv-node"})
   for: 5m
   labels: { severity: warning }
   annotations:
@@ -49,7 +49,7 @@
 - alert: KvMemberLearnerStuck
   expr: >-
     etcd_server_is_learner == 1
-    and on (namespace, job, instance) kv_node_requests_in_flight
+    and on (namespace, job, instance) (kv_node_requests_in_flight or up{container="kv-node"})
   for: 45m
   labels: { severity: warning }
   annotations:
@@ -61,7 +61,7 @@
   expr: >-
     max by (namespace, job, alarm_type) (
       etcd_debugging_server_alarms
-      and on (namespace, job, instance) kv_node_requests_in_flight) > 0
+      and on (namespace, job, instance) (kv_node_requests_in_flight or up{container="kv-node"})) > 0
   for: 1m
   labels: { severity: critical }
   annotations:
@@ -99,7 +99,7 @@
 - alert: KvMemberStoreNearQuota
   expr: >-
     etcd_mvcc_db_total_size_in_bytes / (etcd_server_quota_backend_bytes > 0) > 0.8
-    and on (namespace, job, instance) kv_node_requests_in_flight
+    and on (namespace, job, instance) (kv_node_requests_in_flight or up{container="kv-node"})
   for: 10m
   labels: { severity: warning }
   annotations:
@@ -114,7 +114,7 @@
 - alert: KvMemberStoreNearQuota
   expr: >-
     etcd_mvcc_db_total_size_in_bytes / (etcd_server_quota_backend_bytes > 0) > 0.9
-    and on (namespace, job, instance) kv_node_requests_in_flight
+    and on (namespace, job, instance) (kv_node_requests_in_flight or up{container="kv-node"})
   for: 10m
   labels: { severity: critical }
   annotations:
@@ -147,7 +147,7 @@
   expr: >-
     etcd_mvcc_db_total_size_in_use_in_bytes / etcd_mvcc_db_total_size_in_bytes < 0.5
     and etcd_mvcc_db_total_size_in_bytes > 1024 ^ 3
-    and on (namespace, job, instance) kv_node_requests_in_flight
+    and on (namespace, job, instance) (kv_node_requests_in_flight or up{container="kv-node"})
   for: 1h
   labels: { severity: warning }
   annotations:
@@ -159,7 +159,7 @@
     histogram_quantile(0.99,
       sum by (namespace, job, instance, le) (
         rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m])
-        and on (namespace, job, instance) kv_node_requests_in_flight)) > 0.5
+        and on (namespace, job, instance) (kv_node_requests_in_flight or up{container="kv-node"}))) > 0.5
   for: 10m
   labels: { severity: warning }
   annotations:
@@ -171,7 +171,7 @@
     histogram_quantile(0.99,
       sum by (namespace, job, instance, le) (
         rate(etcd_disk_backend_commit_duration_seconds_bucket[5m])
-        and on (namespace, job, instance) kv_node_requests_in_flight)) > 0.25
+        and on (namespace, job, instance) (kv_node_requests_in_flight or up{container="kv-node"}))) > 0.25
   for: 10m
   labels: { severity: warning }
   annotations:
@@ -183,7 +183,7 @@
     histogram_quantile(0.99,
       sum by (namespace, job, To, le) (
         rate(etcd_network_peer_round_trip_time_seconds_bucket[5m])
-        and on (namespace, job, instance) kv_node_requests_in_flight)) > 0.15
+        and on (namespace, job, instance) (kv_node_requests_in_flight or up{container="kv-node"}))) > 0.15
   for: 10m
   labels: { severity: warning }
   annotations:
@@ -194,7 +194,7 @@
 - alert: KvMemberManyFiles
   expr: >-
     os_fd_used / os_fd_limit > 0.8
-    and on (namespace, job, instance) kv_node_requests_in_flight
+    and on (namespace, job, instance) (kv_node_requests_in_flight or up{container="kv-node"})
   for: 10m
   labels: { severity: warning }
   annotations:

@@ -65,6 +65,27 @@ public sealed partial class OwnSeriesTests : IDisposable
             own.Select(query => query.Replace(Selector, "", StringComparison.Ordinal)).ToHashSet());
     }
 
+    [Fact]
+    public async Task The_alerts_survive_a_filter_that_drops_the_metrics_which_mark_our_targets()
+    {
+        string[] markers = ["kv_node_requests_in_flight", "kv_operator_build_info"];
+        string[] queries =
+        [
+            .. (await AlertQueriesAsync(ChartFiles.Operator, "metrics.prometheusRule.enabled=true")).Select(Simplify)
+                .Where(query => SelectorsOf(query).Any(selector => markers.Contains(selector.Name))).Distinct(),
+        ];
+        const string Labels = """namespace="site",job="demo",instance="demo-0",container""";
+        (string Series, string Values)[] filtered =
+        [
+            .. SeriesOf(Ours, queries).Where(each => !markers.Contains(each.Series.Split('{')[0])),
+            ($$"""up{{{Labels}}="kv-node"}""", "1x10"),
+            ($$"""up{{{Labels}}="kv-operator"}""", "1x10"),
+        ];
+
+        Assert.InRange(queries.Length, 10, 100);
+        Assert.Equal(queries.Length, (await EvaluateAsync(queries, filtered)).Length);
+    }
+
     public void Dispose()
     {
         _helm.Dispose();

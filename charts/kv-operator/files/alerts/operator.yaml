@@ -2,7 +2,7 @@
 # absent metric has no labels to take the namespace from.
 #
 # Other operators also export controller_runtime_* and workqueue_*. So those rules keep only the series of targets that
-# also export kv_operator_build_info.
+# also export kv_operator_build_info, or whose container is named kv-operator, because a filter can drop that metric.
 - alert: KvOperatorNotLeading
   expr: absent(leader_election_master_status{namespace="OPERATOR_NAMESPACE",name="kv-operator"} == 1)
   for: 5m
@@ -16,7 +16,7 @@
   expr: >-
     sum by (namespace, controller) (
       increase(controller_runtime_reconcile_errors_total[15m])
-      and on (namespace, job, instance) kv_operator_build_info) > 5
+      and on (namespace, job, instance) (kv_operator_build_info or up{container="kv-operator"})) > 5
   for: 15m
   labels: { severity: warning }
   annotations:
@@ -35,7 +35,7 @@
   expr: >-
     max by (namespace, pod, name) (
       workqueue_longest_running_processor_seconds
-      and on (namespace, job, instance) kv_operator_build_info) > 420
+      and on (namespace, job, instance) (kv_operator_build_info or up{container="kv-operator"})) > 420
   for: 1m
   labels: { severity: warning }
   annotations:
