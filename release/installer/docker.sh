@@ -25,15 +25,19 @@ docker_load() { # IMAGE ARCHITECTURE
 }
 
 # An image's ID depends on the kind of image store and on the tool that pushed it, but these three fields do not.
-describe_build() { # NAME
-    docker image inspect --format '{{.Architecture}} {{.Created}} {{.RootFS.Layers}}' "$1"
+# Newer versions of Docker describe only this machine's architecture unless --platform names another, and older ones
+# lack that option.
+describe_build() { # NAME ARCHITECTURE
+    local format='{{.Architecture}} {{.Created}} {{.RootFS.Layers}}'
+    docker image inspect --platform "linux/$2" --format "$format" "$1" 2> /dev/null ||
+        docker image inspect --format "$format" "$1"
 }
 
 # This function pulls the image, because "docker manifest inspect" also calls an image missing if the login is refused.
 docker_compare() { # IMAGE NAME
     local architecture loaded answer built pushed
     local lacks_architecture='no match(ing manifest| for platform)|does not (match|provide) the specified platform'
-    local absent='(manifest|name) unknown|unknown: .*not found|manifest for .* not found|: not found$'
+    local absent="(manifest|name) unknown|unknown: .*not found|manifest for .* not found|$path/$2: not found\$"
     for architecture in "${architectures[@]}"; do
         loaded=$(docker_load "$1" "$architecture") || return
         if ! answer=$(docker pull --quiet --platform "linux/$architecture" "$path/$2" 2>&1); then
@@ -42,7 +46,8 @@ docker_compare() { # IMAGE NAME
             echo "$answer" >&2
             return 1
         fi
-        built=$(describe_build "$loaded") && pushed=$(describe_build "$path/$2") || return
+        built=$(describe_build "$loaded" "$architecture") || return
+        pushed=$(describe_build "$path/$2" "$architecture") || return
         docker image rm "$path/$2" &> /dev/null || true # the next architecture needs the name
         [ "$built" = "$pushed" ] || { echo other; return; }
     done
