@@ -25,7 +25,7 @@ internal sealed class SnapshotFolders(IKubernetesClient client)
         // Earlier snapshots show that the subfolder was chosen, even if the cluster's status has been lost since.
         IList<V1KvSnapshot> scheduled = await client.ListAsync<V1KvSnapshot>(
             layout.Namespace, $"{SnapshotNames.ScheduleLabel}={name}", cancellationToken);
-        if (scheduled.Any(each => each.Status?.Location == SnapshotStorage.SeparateLocationOf(each, id)))
+        if (scheduled.Any(each => HasUsedSubfolder(each, id)))
             return separate;
 
         // A search that has not finished does not show that the folder is free. But a cluster that already writes to
@@ -34,11 +34,17 @@ internal sealed class SnapshotFolders(IKubernetesClient client)
         return ForeignBackups.IsUnknown(layout) && !usesUsualFolder ? separate : null;
     }
 
+    /// <summary>A snapshot that has failed does not count. Wrong credentials fail both the search and the first
+    /// snapshot, and the cluster should use the usual folder once they are corrected.</summary>
+    private static bool HasUsedSubfolder(V1KvSnapshot snapshot, string clusterId) =>
+        snapshot.Status is { Phase: not SnapshotReport.Failed } status &&
+        status.Location == SnapshotStorage.SeparateLocationOf(snapshot, clusterId);
+
     /// <summary>Whether this very KvCluster has completed the other snapshot in the new snapshot's destination.
     /// </summary>
     private static bool IsEarlierAtSamePlace(V1KvSnapshot other, V1KvSnapshot snapshot, V1KvCluster cluster)
     {
-        if (!SnapshotReport.IsGood(other) || other.Status.ClusterId != cluster.Status.ClusterId)
+        if (!SnapshotReport.IsGood(other))
             return false;
         string place = AllowedDestinations.Describe(snapshot.Spec.Destination);
         return other.Status.CompletedAt >= cluster.CreationTimestamp() &&

@@ -76,6 +76,15 @@ public sealed class SnapshotCatalogTests : IDisposable
     }
 
     [Fact]
+    public async Task A_cluster_in_a_subfolder_is_not_unrelated_to_its_own_manual_snapshot()
+    {
+        await AddAsync("manual.db", day: 1, clusterId: "b2");
+        await AddAsync("b2/scheduled.db", day: 2, clusterId: "b2");
+
+        Assert.Equal("b2/scheduled.db", await NewestAsync());
+    }
+
+    [Fact]
     public async Task An_older_snapshot_never_stands_in_for_a_damaged_newest()
     {
         await AddAsync("old.db", day: 1);

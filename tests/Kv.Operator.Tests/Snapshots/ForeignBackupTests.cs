@@ -118,6 +118,22 @@ public sealed class ForeignBackupTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Wrong_credentials_in_the_first_hour_do_not_keep_a_cluster_in_the_subfolder()
+    {
+        _harness.Kept.Clear();
+        _harness.DoJobsFail = true;
+        StartEmpty(areObjectsLeft: false);
+        await _harness.StepAsync();
+        Assert.Equal(("CheckFailed", "Failed"), (Condition!.Reason, _harness.Only.Status.Phase));
+
+        _harness.DoJobsFail = false;
+        await _harness.HoursAsync(1);
+
+        Assert.Equal(("NoneFound", 1), (Condition.Reason, _harness.Kept.Count));
+        Assert.False(IsNewestInSubfolder);
+    }
+
+    [Fact]
     public async Task A_cluster_that_was_restored_from_a_snapshot_is_not_checked()
     {
         StartEmpty(areObjectsLeft: true);

@@ -77,9 +77,10 @@ public sealed class SnapshotCatalog(IObjectStore store, string folder)
         }
 
         // A cluster that started empty beside older snapshots writes to a subfolder. Its newest snapshot may lack the
-        // data that the user wants, so the user must choose.
+        // data that the user wants, so the user must choose. The same cluster's manual snapshots are outside that
+        // subfolder too, but they leave nothing to choose.
         if (clusterId is null && SubfolderOf(newest) is { } separate
-            && all.LastOrDefault(each => SubfolderOf(each) != separate) is { } other)
+            && all.LastOrDefault(each => SubfolderOf(each) != separate && each.ClusterId != separate) is { } other)
         {
             throw new CommandFailedException(
                 $"the snapshots are of unrelated clusters: {Describe(newest)}, and {Describe(other)}; "
