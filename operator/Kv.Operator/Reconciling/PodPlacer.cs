@@ -27,14 +27,16 @@ internal sealed class PodPlacer(IKubernetesClient client)
         if (avoided is null)
             return;
 
-        // A joining member that only avoids full nodes already has the required rule against other members.
+        // The planner asks to avoid nodes for three kinds of pod. A member that joins a cluster with a required node
+        // spread already has an anti-affinity against the other members. The pod that inspects a replacement's volume,
+        // and a member that moves off a crowded node, may lack such a rule.
         bool inspects = pod.GetAnnotation(Api.Names.Inspects) is not null;
-        bool needsFurtherRule = inspects || !avoided.AreFull;
+        bool mayLackAntiAffinity = inspects || !avoided.AreFull;
 
         // Only a node's name keeps that node free while its member has no pod, which matters if no node can be added.
-        // If the operator may not read CRDs, it names nodes only for a pod that has no other rule.
+        // If the operator may not read CRDs, it names nodes only for a pod that may lack the anti-affinity.
         bool? areNodesAdded = avoided.Nodes.Length == 0 ? false : await HasProvisionerAsync(cancellationToken);
-        bool namesNodes = areNodesAdded is { } added ? !added : needsFurtherRule;
+        bool namesNodes = areNodesAdded is { } added ? !added : mayLackAntiAffinity;
         if (namesNodes)
         {
             Spread.Avoid(pod, avoided);
@@ -42,7 +44,7 @@ internal sealed class PodPlacer(IKubernetesClient client)
         }
 
         Spread.Avoid(pod, avoided with { Nodes = "" });
-        if (needsFurtherRule)
+        if (mayLackAntiAffinity)
         {
             string[] nodes = avoided.Nodes.Split(',');
             IEnumerable<ObservedPod> elsewhere = observation.Observed.Pods.Where(each => !nodes.Contains(each.Node));

@@ -35,7 +35,7 @@ public sealed class Timeline(string id)
         SealedFile<SegmentHeader>? file = last == 0 ? null : await folder.ReadSegmentAsync(id, last, cancellationToken);
         LogEnd end = file is null ? LogEnd.Of(Bases[0]) : LogEnd.Of(file.Header, file.Sha256);
 
-        // Retention deletes from the beginning, so it never hides the segment after the last.
+        // Retention deletes only segments before a base, so it never hides the segment after the last.
         if (await folder.FindHiddenAsync(folder.SegmentKey(id, last + 1), default, cancellationToken) is { } hidden)
             throw hidden;
         bool looksEmpty = Listed.PageCount == 0;
