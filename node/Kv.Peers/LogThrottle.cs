@@ -1,7 +1,7 @@
 namespace Kv.Peers;
 
 /// <summary>Limits a repeating log line to one per interval. Thread-safe.</summary>
-internal sealed class LogThrottle(TimeSpan interval, TimeProvider time)
+public sealed class LogThrottle(TimeSpan interval, TimeProvider time)
 {
     private readonly Lock _lock = new();
     private long? _last;

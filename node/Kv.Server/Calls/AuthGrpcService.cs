@@ -33,7 +33,7 @@ internal sealed class AuthGrpcService(
 
     public override Task<AuthStatusResponse> AuthStatus(AuthStatusRequest request, ServerCallContext context)
     {
-        authorizer.Identify(context); // no token is required, but an invalid one is rejected
+        authorizer.RefuseInvalidToken(context); // no token is required
         return Task.FromResult(new AuthStatusResponse
         {
             Header = headers.Now(),
@@ -112,7 +112,7 @@ internal sealed class AuthGrpcService(
         string password = request.Password;
         request.Password = "";
         if (password.Length > 0)
-            request.HashedPassword = await HashAsync(password, request.HashedPassword, context);
+            request.HashedPassword = await HashForChangeAsync(request, password, context);
         var logged = new InternalRaftRequest { AuthUserChangePassword = request };
         return new AuthUserChangePasswordResponse { Header = await LogAsync(logged, caller) };
     }
@@ -185,6 +185,19 @@ internal sealed class AuthGrpcService(
 
     private Task<string> HashAsync(string password, string offered, ServerCallContext context) =>
         logins.Passwords.HashAsync(password, offered, context.CancellationToken);
+
+    /// <summary>Each new hash has a new salt. So if the user already has this password, its stored hash is proposed
+    /// again, by which every member can see that the user's open calls may go on.</summary>
+    private async Task<string> HashForChangeAsync(
+        AuthUserChangePasswordRequest request, string password, ServerCallContext context)
+    {
+        string hash = await HashAsync(password, request.HashedPassword, context);
+        if (!auth.TryGetUser(request.Name, out User? user) || !logins.Passwords.IsAffordable(user.Password.Span))
+            return hash;
+        bool isSame = await logins.Passwords.VerifyPasswordAsync(
+            password, user.Password.ToStringUtf8(), context.CancellationToken);
+        return isSame ? user.Password.ToBase64() : hash;
+    }
 
     // The root role has no stored permissions: it may do everything.
     private static Permission Everything() => new()

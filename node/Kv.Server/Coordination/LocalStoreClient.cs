@@ -25,7 +25,7 @@ internal sealed class LocalStoreClient
     public LocalStoreClient(LocalCallInvoker server, Authorizer authorizer, ServerCallContext caller)
     {
         // With a bad token, the first call fails as usual.
-        _login = authorizer.Identify(caller, out _) == KvError.None ? authorizer.LoginOf(caller) : null;
+        _login = authorizer.HasCurrentCredentials(caller, out _) ? authorizer.LoginOf(caller) : null;
         LocalCallInvoker calls = server.For(caller).WithLogin(_login);
         _kv = new KV.KVClient(calls);
         _leases = new Lease.LeaseClient(calls);

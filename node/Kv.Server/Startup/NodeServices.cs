@@ -73,7 +73,10 @@ internal sealed class NodeServices : IDisposable
         Usage.ReportTo(diagnostics.Metrics.Usage);
         Quota = CreateQuota();
         _authorizer = new Authorizer(
-            store.Auth, store, logins.Tokens, Reads.ConfirmAsync, configuration.Tls.Client.RequiresCertificates);
+            store.Auth, store, logins.Tokens, Reads.ConfirmAsync, configuration.Tls.Client.RequiresCertificates)
+        {
+            Refusals = new TokenRefusalLog(diagnostics.Log, TimeProvider.System),
+        };
         _headers = new ResponseHeaders(member.ClusterId, member.MemberId, replicated.View, store.Kv);
         var leader = new LeaderForwarder(
             replicated.View, store.Members, peers, TimeProvider.System, configuration.Timing.RequestTimeout);

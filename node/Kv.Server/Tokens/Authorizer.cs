@@ -9,8 +9,11 @@ namespace Kv.Server.Tokens;
 
 /// <summary>Authenticates and authorizes callers. While auth is disabled, every caller is anonymous and may do
 /// everything, and a check costs one field read.
-/// <para>A call needs current credentials when it begins. A long call then keeps a <see cref="CallLogin"/>, and checks
-/// it before each further step.</para></summary>
+/// <para>A call needs valid credentials when it begins. A long call then keeps a <see cref="CallLogin"/>, and checks
+/// it before each further step.</para>
+/// <para>Any change of users or roles makes a JWT stale. A stale JWT still identifies its user while that user has the
+/// same password, so a script can go on after its own change. As in etcd, reads and writes of keys refuse it, because
+/// they compare the caller's auth revision with the store's.</para></summary>
 /// <param name="catchUp">Waits until this member has applied everything that was committed before the call.</param>
 /// <param name="takesCertificates">Whether a caller without a token is identified by its client certificate.</param>
 internal sealed class Authorizer(
@@ -32,8 +35,10 @@ internal sealed class Authorizer(
 
     public bool IsAuthDisabled => !auth.IsEnabled;
 
+    public TokenRefusalLog? Refusals { get; init; }
+
     /// <summary>Identifies the caller by token, or else by certificate. A caller with neither is anonymous. Throws if
-    /// the token is invalid or stale.</summary>
+    /// the token is invalid.</summary>
     public Caller Identify(ServerCallContext context)
     {
         GrpcErrors.ThrowIfRefused(Identify(context, out Caller caller));
@@ -52,12 +57,29 @@ internal sealed class Authorizer(
         if (call?.InheritedLogin is CallLogin login)
             error = Resume(login, auth.Revision, out caller);
         else if (TokenOf(context) is { } token)
-            error = IdentifyByToken(token, out caller);
+            error = IdentifyByToken(token, context, out caller);
         else
             caller = IdentifyByCertificate(context);
-        if (error != KvError.InvalidAuthToken)
+        if (error == KvError.None)
             call?.UserName = caller.UserName;
         return error;
+    }
+
+    /// <summary>Whether the caller's credentials are valid, and have the current auth revision.</summary>
+    public bool HasCurrentCredentials(ServerCallContext context, out Caller caller)
+    {
+        ulong revision = auth.Revision; // read first, so that a simple token is never stale
+        if (Identify(context, out caller) != KvError.None)
+            return false;
+        return caller.IsAnonymous || caller.AuthRevision >= revision;
+    }
+
+    /// <summary>Throws if the caller has sent a token that is unknown, forged or expired. The auth revision of a JWT
+    /// does not matter, because an outside issuer of tokens asks for the current one with its previous token.</summary>
+    public void RefuseInvalidToken(ServerCallContext context)
+    {
+        if (!IsAuthDisabled && TokenOf(context) is { } token)
+            GrpcErrors.ThrowIfRefused(Report(tokens.Find(token, auth, out _), "", context));
     }
 
     /// <summary>Records the credentials of a long call, even while auth is disabled: it may be enabled later.</summary>
@@ -67,14 +89,14 @@ internal sealed class Authorizer(
             return inherited;
         if (TokenOf(context) is not { } token)
             return new CallLogin(IdentifyByCertificate(context).UserName, TokenRevision: null);
-        tokens.TryFind(token, auth, out Caller caller);
+        tokens.Find(token, auth, out Caller caller);
         return new CallLogin(caller.UserName, caller.AuthRevision);
     }
 
     /// <summary>Names the user of a call whose handler did not need one; null if there is none.</summary>
     public string? PeekUserName(GrpcCall call) => IsAuthDisabled ? null
         : TokenOf(call) is not { } token ? IdentifyByCertificate(call).UserName
-        : tokens.TryFind(token, auth, out Caller caller) ? caller.UserName
+        : tokens.Find(token, auth, out Caller caller) == TokenRefusal.None ? caller.UserName
         : null;
 
     /// <summary>Answers a <see cref="LoginCheck"/>; null if the call has none. A certificate replaces the login only if
@@ -85,7 +107,7 @@ internal sealed class Authorizer(
             return null;
         if (IsAuthDisabled)
             return LoginCheck.Off;
-        bool isKnown = Identify(context, out Caller caller) == KvError.None && !caller.IsAnonymous;
+        bool isKnown = HasCurrentCredentials(context, out Caller caller) && !caller.IsAnonymous;
         return isKnown && (TokenOf(context) is not null || IsRoot(caller)) ? LoginCheck.Valid : LoginCheck.Due;
     }
 
@@ -182,15 +204,16 @@ internal sealed class Authorizer(
     public static bool MustWorkWithoutQuorum(ServerCallContext context) =>
         context.Method == DescribeMethod || HeaderOf(context, LoginCheck.Header) is not null;
 
-    /// <summary>Like <see cref="RequireUser"/>, for such a call. A JWT of any auth revision passes, unless its password
-    /// may have changed since.</summary>
+    /// <summary>Like <see cref="RequireUser"/>, for such a call. A JWT also passes if it is ahead of this member.
+    /// </summary>
     public Caller RequireUserWithoutQuorum(ServerCallContext context)
     {
-        if (Identify(context, out _) == KvError.None)
-            return RequireUser(context);
+        if (IsAuthDisabled)
+            return default;
         CallLogin login = LoginOf(context);
-        ulong known = Math.Min(login.TokenRevision ?? 0, auth.Revision);
-        return auth.HasPasswordOf(login.UserName, known) ? new Caller(login.UserName, known) : RequireUser(context);
+        ulong revision = auth.Revision;
+        bool isAhead = login.TokenRevision > revision && auth.HasPasswordOf(login.UserName, revision);
+        return isAhead ? new Caller(login.UserName, revision) : RequireUser(context);
     }
 
     public KvError CheckRead(Caller caller, ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd) =>
@@ -236,18 +259,22 @@ internal sealed class Authorizer(
         GrpcErrors.ThrowIfRefused(store.Alarms.WriteRefusal);
     }
 
-    /// <summary>Throws unless a stream may renew a lease, which requires write access to all of its keys. A stale JWT
-    /// passes while its password is unchanged: some clients open a stream for each renewal, and never log in again.
+    /// <summary>Throws unless a stream may renew a lease, which requires write access to all of its keys. The stream's
+    /// token may have expired since the stream began.
     /// </summary>
     public async ValueTask RequireRenewalAsync(ServerCallContext context, CallLogin login, long lease)
     {
-        Identify(context, out _); // each use extends the life of a simple token
+        if (!IsAuthDisabled)
+            NoteUse(context, login);
         KvError error = CheckRenewal(login, lease);
-        if (error != KvError.None)
-        {
-            await (login.TokenRevision > auth.Revision ? catchUp() : CatchUpIfDeniedAsync(error));
-            GrpcErrors.ThrowIfRefused(CheckRenewal(login, lease));
-        }
+        if (error == KvError.None)
+            return;
+
+        await (login.TokenRevision > auth.Revision ? catchUp() : CatchUpIfDeniedAsync(error));
+        error = CheckRenewal(login, lease);
+        if (error == KvError.InvalidAuthToken)
+            Identify(context, out _); // logs the reason
+        GrpcErrors.ThrowIfRefused(error);
     }
 
     /// <summary>Whether the caller is root, or auth is off.</summary>
@@ -272,10 +299,20 @@ internal sealed class Authorizer(
         return call.TryGetHeader(name, out StringValues values) && values.Count > 0 ? values[^1] : null;
     }
 
+    /// <summary>Names the user of a long call for the audit log, and extends the life of its simple token.</summary>
+    private void NoteUse(ServerCallContext context, CallLogin login)
+    {
+        (context as GrpcCall)?.UserName = login.UserName;
+        if (TokenOf(context) is { } token)
+            tokens.Find(token, auth, out _);
+    }
+
     private KvError CheckRoot(string token)
     {
         Caller caller = default;
-        KvError error = IsAuthDisabled || token.Length == 0 ? KvError.None : IdentifyByToken(token, out caller);
+        KvError error = KvError.None;
+        if (!IsAuthDisabled && token.Length > 0)
+            error = IdentifyByToken(token, context: null, out caller);
         return error == KvError.None ? auth.CheckRoot(caller.UserName) : error;
     }
 
@@ -303,18 +340,36 @@ internal sealed class Authorizer(
         return KvError.None;
     }
 
-    // A JWT cannot be revoked, so it is accepted only until the next change of users or roles.
-    private KvError IdentifyByToken(string token, out Caller caller)
+    private KvError IdentifyByToken(string token, ServerCallContext? context, out Caller caller)
     {
         ulong revision = auth.Revision; // read first, so that a simple token is never stale
-        if (!tokens.TryFind(token, auth, out caller))
-            return KvError.InvalidAuthToken;
+        TokenRefusal refusal = tokens.Find(token, auth, out caller);
+        if (refusal == TokenRefusal.None && caller.AuthRevision != revision)
+            refusal = CheckOtherRevision(caller, revision);
+        return Report(refusal, caller.UserName, context);
+    }
 
+    private TokenRefusal CheckOtherRevision(Caller caller, ulong revision)
+    {
         // The call has waited for this member to catch up. So a later revision belongs to another history, such as
         // the one before a restore, and no change of users here would make that token stale.
         if (caller.AuthRevision > auth.Revision)
-            return KvError.InvalidAuthToken;
-        return caller.AuthRevision < revision ? KvError.AuthOldRevision : KvError.None;
+            return TokenRefusal.OtherHistory;
+
+        // A JWT cannot be revoked, so a stale one is accepted only if its user is known to have the same password.
+        bool isStale = caller.AuthRevision < revision;
+        return isStale && !auth.HasPasswordOf(caller.UserName, caller.AuthRevision)
+            ? TokenRefusal.PasswordMayHaveChanged
+            : TokenRefusal.None;
+    }
+
+    /// <summary>Logs a refusal, and returns the error after which every client library logs in again.</summary>
+    private KvError Report(TokenRefusal refusal, string userName, ServerCallContext? context)
+    {
+        if (refusal == TokenRefusal.None)
+            return KvError.None;
+        Refusals?.Report(refusal, userName, context);
+        return KvError.InvalidAuthToken;
     }
 
     private Caller IdentifyByCertificate(ServerCallContext context)

@@ -6,9 +6,9 @@ namespace Kv.Server.Tokens;
 /// <see cref="SignedTokens"/> are stateless.</summary>
 internal interface IUserTokens : ITokens
 {
-    /// <summary>Finds the token's user. Returns false if the token is invalid or expired. Thread-safe, and does not
-    /// allocate for a token that was seen before.</summary>
-    bool TryFind(string token, AuthStore auth, out Caller caller);
+    /// <summary>Finds the token's user, or returns why the token is refused. The caller is then anonymous. Thread-safe,
+    /// and does not allocate for a token that was seen before.</summary>
+    TokenRefusal Find(string token, AuthStore auth, out Caller caller);
 
     /// <summary>The log index that this member must have applied to recognize the token, or 0 if there is none.
     /// </summary>

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Globalization;
 using System.Text;
 using BCrypt.Net;
 using Kv.Primitives;
@@ -18,6 +19,7 @@ internal sealed class PasswordLane : IDisposable
     private const int PasswordBytesMax = 72;
 
     private const int HashLength = 60;
+    private const int AffordableCost = 13; // about half a second
     private const int WaitingPerThread = 64;
 
     // After a burst of this size, checks at normal priority use about a quarter of one processor.
@@ -73,6 +75,15 @@ internal sealed class PasswordLane : IDisposable
     /// long, so timing does not reveal which users exist.</summary>
     public Task<bool> VerifyPasswordAsync(string password, string? hash, CancellationToken cancellationToken) =>
         Enqueue(() => Verify(password, hash ?? _nobodys) && hash is not null, cancellationToken);
+
+    /// <summary>Whether a stored hash can be checked in a reasonable time. Root may store a hash whose check would take
+    /// days, and must still be able to replace that hash.</summary>
+    public bool IsAffordable(ReadOnlySpan<byte> hash)
+    {
+        // A hash begins like "$2a$10$", where 10 is its cost.
+        return hash.Length == HashLength && int.TryParse(hash[4..6], CultureInfo.InvariantCulture, out int cost) &&
+            cost <= Math.Max(_cost, AffordableCost);
+    }
 
     /// <summary>Lets the threads exit after they finish the queued work.</summary>
     public void Dispose()

@@ -9,7 +9,7 @@ namespace Kv.Server.Tokens;
 
 /// <summary>JWT tokens, compatible with etcd's <c>--auth-token=jwt</c>. Verifying one needs only the key, so tokens
 /// survive restarts and work on every member. They contain the auth revision, so any change to users or roles makes
-/// them stale.
+/// them stale; <see cref="Authorizer"/> says what a stale one may still do.
 /// <para>Verifying a signature costs as much as a small request, so verified tokens are cached. Expiry is still checked
 /// on every use.</para></summary>
 internal sealed class SignedTokens(JwtKey key, TimeSpan lifetime, TimeProvider time) : IUserTokens
@@ -31,18 +31,20 @@ internal sealed class SignedTokens(JwtKey key, TimeSpan lifetime, TimeProvider t
     /// <summary>The number of cached tokens.</summary>
     public int KnownCount => _known.Count;
 
-    public bool TryFind(string token, AuthStore auth, out Caller caller)
+    public TokenRefusal Find(string token, AuthStore auth, out Caller caller)
     {
         caller = default;
         bool isNew = !_known.TryGetValue(token, out TokenClaims? claims);
-        if (isNew)
-            claims = Verify(token);
-        if (claims is null || !claims.AreValidAt(time.GetUtcNow()))
-            return false;
+        TokenRefusal refusal = isNew ? Verify(token, out claims) : TokenRefusal.None;
+        if (claims is null)
+            return refusal;
+        refusal = claims.CheckTime(time.GetUtcNow());
+        if (refusal != TokenRefusal.None)
+            return refusal;
         if (isNew)
             Remember(token, claims);
         caller = new Caller(claims.UserName, claims.Revision);
-        return true;
+        return TokenRefusal.None;
     }
 
     public ulong EntryOf(string token) => 0;
@@ -70,17 +72,19 @@ internal sealed class SignedTokens(JwtKey key, TimeSpan lifetime, TimeProvider t
 
     // Verifies the signature with the configured algorithm before parsing anything. Unverified content is never
     // trusted, especially its "alg" header.
-    private TokenClaims? Verify(string token)
+    private TokenRefusal Verify(string token, out TokenClaims? claims)
     {
+        claims = null;
         if (token.Length > TokenLengthMax || token.AsSpan().ContainsAnyExcept(Letters))
-            return null;
+            return TokenRefusal.Malformed;
         string[] parts = token.Split('.');
         if (parts.Length != Parts)
-            return null;
+            return TokenRefusal.Malformed;
         byte[] text = Encoding.ASCII.GetBytes(token, 0, token.LastIndexOf('.'));
-        return TryDecode(parts[^1], out byte[] signature) && key.Verifies(text, signature)
-            ? TokenClaims.Parse(key.Algorithm, parts[0], parts[1])
-            : null;
+        if (!TryDecode(parts[^1], out byte[] signature) || !key.Verifies(text, signature))
+            return TokenRefusal.WrongSignature;
+        claims = TokenClaims.Parse(key.Algorithm, parts[0], parts[1]);
+        return claims is null ? TokenRefusal.Malformed : TokenRefusal.None;
     }
 
     private static bool TryDecode(string part, out byte[] bytes)

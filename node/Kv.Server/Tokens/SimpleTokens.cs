@@ -50,14 +50,14 @@ internal sealed class SimpleTokens(TimeProvider time, TimeSpan lifetime, int cou
         _holders[token] = new Holder(userName, time.GetTimestamp());
     }
 
-    public bool TryFind(string token, AuthStore auth, out Caller caller)
+    public TokenRefusal Find(string token, AuthStore auth, out Caller caller)
     {
         caller = default;
         ulong revision = auth.Revision; // read first, so that a concurrent change is detected
         if (Find(token) is not { } userName)
-            return false;
+            return TokenRefusal.UnknownOrExpired;
         caller = new Caller(userName, revision);
-        return true;
+        return TokenRefusal.None;
     }
 
     /// <summary>Returns the token's user, or null if the token is unknown or expired.</summary>

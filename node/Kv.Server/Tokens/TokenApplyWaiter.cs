@@ -20,7 +20,8 @@ internal sealed class TokenApplyWaiter(
         ulong entry = tokens.EntryOf(token);
         if (entry > 0)
             return entry > view.Applied ? UntilAppliedAsync(entry, call.CancellationToken) : null;
-        bool isAhead = tokens.TryFind(token, auth, out Caller caller) && caller.AuthRevision > auth.Revision;
+        tokens.Find(token, auth, out Caller caller); // the caller of a refused token has revision 0
+        bool isAhead = caller.AuthRevision > auth.Revision;
         if (!isAhead || Authorizer.MustWorkWithoutQuorum(call))
             return null;
         return authorizer.TryCatchUpAsync().WaitAsync(call.CancellationToken);

@@ -15,10 +15,12 @@ namespace Kv.Server.Tokens;
 internal sealed record TokenClaims(string UserName, ulong Revision, double NotBefore, double End)
 {
     /// <summary>The expiry time is exclusive: the token is already invalid at that second.</summary>
-    public bool AreValidAt(DateTimeOffset time)
+    public TokenRefusal CheckTime(DateTimeOffset time)
     {
         double now = (time - DateTimeOffset.UnixEpoch).TotalSeconds;
-        return (End == 0 || now < End) && now >= NotBefore;
+        if (End != 0 && now >= End)
+            return TokenRefusal.Expired;
+        return now < NotBefore ? TokenRefusal.NotYetValid : TokenRefusal.None;
     }
 
     /// <summary>The text to sign: the encoded header and claims, joined by a dot.</summary>

@@ -171,7 +171,11 @@ public sealed class AuthStore
         User changed = user.Clone();
         changed.Password = user.Options is { NoPassword: true } ? ByteString.Empty : ByteString.CopyFrom(passwordHash);
         tokens.Drop(name);
-        _passwordSince[name] = Revision + 1;
+
+        // As in etcd, setting the same password again ends the user's tokens and raises the revision. But the user
+        // loses nothing, so its open calls go on.
+        if (changed.Password != user.Password)
+            _passwordSince[name] = Revision + 1;
         Store(changed);
         Bump();
         return KvError.None;

@@ -108,7 +108,7 @@ public sealed class LaggingRightsTests
         await Metrics.WaitForAsync(survivor.Url, "etcd_server_slow_read_indexes_total", 0); // no call has waited
         RpcException refused =
             await Assert.ThrowsAsync<RpcException>(() => state.DescribeAsync(new(), As(revoked)).ResponseAsync);
-        Assert.Equal("etcdserver: revision of auth store is old", refused.Status.Detail);
+        Assert.Equal(NoToken, refused.Status.Detail);
     }
 
     /// <summary>A cluster with the same key stands for members that have applied more changes.</summary>

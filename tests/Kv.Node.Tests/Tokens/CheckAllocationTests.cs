@@ -61,7 +61,7 @@ public sealed class CheckAllocationTests : IDisposable
 
         Assert.Equal(0, Measure(() =>
         {
-            bool isKnown = tokens.TryFind(token, auth, out Caller caller);
+            bool isKnown = tokens.Find(token, auth, out Caller caller) == TokenRefusal.None;
             Invariant(isKnown && auth.CheckRange(caller, isWrite: true, key, end) == KvError.None);
             Invariant(auth.CheckRange(caller, isWrite: false, foreign, default) == KvError.PermissionDenied);
             Invariant(auth.CheckRoot(caller.UserName) == KvError.PermissionDenied);

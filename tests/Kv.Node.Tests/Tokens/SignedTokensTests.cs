@@ -37,7 +37,7 @@ public sealed class SignedTokensTests : IDisposable
         JwtKey key = TestJwtKeys.Open(algorithm);
         var tokens = new SignedTokens(key, TimeSpan.FromMinutes(5), _time);
         string token = tokens.Sign("ümläut \"u\"", 17);
-        Assert.True(tokens.TryFind(token, _world.Store.Auth, out Caller caller));
+        Assert.Equal(TokenRefusal.None, tokens.Find(token, _world.Store.Auth, out Caller caller));
         Assert.Equal(new Caller("ümläut \"u\"", 17), caller);
 
         // The encoding must match etcd's tokens.
@@ -67,21 +67,21 @@ public sealed class SignedTokensTests : IDisposable
         {
             (byte[]? publicKey, _) = TestJwtKeys.For(algorithm);
             var tokens = new SignedTokens(TestJwtKeys.Open(algorithm), TimeSpan.FromMinutes(5), _time);
-            Assert.False(tokens.TryFind(Unsigned("none", claims), _world.Store.Auth, out _));
-            Assert.False(tokens.TryFind(Unsigned("None", claims), _world.Store.Auth, out _));
-            Assert.False(tokens.TryFind(Unsigned(algorithm, claims), _world.Store.Auth, out _));
+            Assert.NotEqual(TokenRefusal.None, RefusalOf(tokens, Unsigned("none", claims)));
+            Assert.NotEqual(TokenRefusal.None, RefusalOf(tokens, Unsigned("None", claims)));
+            Assert.NotEqual(TokenRefusal.None, RefusalOf(tokens, Unsigned(algorithm, claims)));
             foreach (string other in JwtAlgorithm.Names.Where(name => name != algorithm))
             {
                 // The signature is valid, but the header names another algorithm.
                 string token = Make(TestJwtKeys.Open(algorithm), other, claims);
-                Assert.False(tokens.TryFind(token, _world.Store.Auth, out _));
+                Assert.NotEqual(TokenRefusal.None, RefusalOf(tokens, token));
             }
 
             if (publicKey is null)
                 continue;
             var confused = JwtKey.Open(JwtAlgorithm.Find("HS256")!, null, publicKey);
-            Assert.False(tokens.TryFind(Make(confused, "HS256", claims), _world.Store.Auth, out _));
-            Assert.False(tokens.TryFind(Make(confused, algorithm, claims), _world.Store.Auth, out _));
+            Assert.NotEqual(TokenRefusal.None, RefusalOf(tokens, Make(confused, "HS256", claims)));
+            Assert.NotEqual(TokenRefusal.None, RefusalOf(tokens, Make(confused, algorithm, claims)));
         }
     }
 
@@ -150,6 +150,20 @@ public sealed class SignedTokensTests : IDisposable
     }
 
     [Fact]
+    public void A_refusal_names_its_reason()
+    {
+        string good = _tokens.Sign("u", 1);
+        string early = Make(Hmac, "HS256", $$"""{"username":"u","revision":1,"nbf":{{Now + 60}}}""");
+        string forged = good[..good.LastIndexOf('.')] + early[early.LastIndexOf('.')..];
+
+        Assert.Equal(TokenRefusal.Malformed, RefusalOf(_tokens, "AAAAAAAAAAAAAAAA.7"));
+        Assert.Equal(TokenRefusal.WrongSignature, RefusalOf(_tokens, forged));
+        Assert.Equal(TokenRefusal.NotYetValid, RefusalOf(_tokens, early));
+        _time.Advance(TimeSpan.FromMinutes(5));
+        Assert.Equal(TokenRefusal.Expired, RefusalOf(_tokens, good));
+    }
+
+    [Fact]
     public void Login_fails_with_a_verify_only_key()
     {
         var key = JwtKey.Open(JwtAlgorithm.Find("RS256")!, TestJwtKeys.RsaPublic, null);
@@ -172,5 +186,7 @@ public sealed class SignedTokensTests : IDisposable
 
     private static string Text(string part) => Encoding.UTF8.GetString(Base64Url.DecodeFromChars(part));
 
-    private bool Knows(string token) => _tokens.TryFind(token, _world.Store.Auth, out _);
+    private TokenRefusal RefusalOf(SignedTokens tokens, string token) => tokens.Find(token, _world.Store.Auth, out _);
+
+    private bool Knows(string token) => RefusalOf(_tokens, token) == TokenRefusal.None;
 }
