@@ -14,11 +14,18 @@ internal sealed class WatchGrpcService(WatchHub hub, Authorizer authorizer, Watc
 {
     public AuditLog? Audit { get; init; }
 
+    /// <summary>Measures how long a watcher may be without its right.</summary>
+    public TimeProvider Time { get; init; } = TimeProvider.System;
+
     public ServerServiceDefinition Bind() => Etcdserverpb.Watch.BindService(this);
 
     public override Task Watch(
         IAsyncStreamReader<WatchRequest> requestStream,
         IServerStreamWriter<WatchResponse> responseStream,
-        ServerCallContext context) =>
-        new WatchSession(hub, authorizer, observer, (GrpcCall)context) { Audit = Audit }.RunAsync(requestStream);
+        ServerCallContext context)
+    {
+        var call = (GrpcCall)context;
+        var rights = new WatchRights(authorizer, call, Time) { Audit = Audit };
+        return new WatchSession(hub, rights, observer, call).RunAsync(requestStream);
+    }
 }

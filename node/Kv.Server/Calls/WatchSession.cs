@@ -3,9 +3,7 @@ using System.Threading.Channels;
 using Etcdserverpb;
 using Grpc.Core;
 using Kv.Grpc;
-using Kv.Server.Audit;
 using Kv.Server.Observers;
-using Kv.Server.Tokens;
 using Kv.Store;
 using Kv.Store.Watching;
 
@@ -14,12 +12,11 @@ namespace Kv.Server.Calls;
 /// <summary>One Watch call. Reading and writing are independent, so a client that stops sending requests still gets its
 /// events. One exception bounds memory use: if the client stops reading responses, the server stops reading its
 /// requests until it catches up (<see cref="WatchStream.IsSaturated"/>).</summary>
-internal sealed class WatchSession : IWatchRights
+internal sealed class WatchSession
 {
     private static readonly BulkLane Pieces = new(Environment.ProcessorCount);
 
-    private readonly Authorizer _authorizer;
-    private readonly CallLogin _login;
+    private readonly WatchRights _rights;
     private readonly WatchObserver _observer;
     private readonly GrpcCall _context;
     private readonly WatchStream _stream;
@@ -31,17 +28,19 @@ internal sealed class WatchSession : IWatchRights
 
     private int _isHeldBack;
 
-    public WatchSession(WatchHub hub, Authorizer authorizer, WatchObserver observer, GrpcCall context)
+    private bool _hasAcceptedWatcher;
+
+    // Why the stream's first watcher was refused, if that refusal ends the stream.
+    private volatile KvError _finalRefusal;
+
+    public WatchSession(WatchHub hub, WatchRights rights, WatchObserver observer, GrpcCall context)
     {
-        _authorizer = authorizer;
-        _login = authorizer.LoginOf(context);
+        _rights = rights;
         _observer = observer;
         _context = context;
         _stream = hub.OpenStream(_ready.Set, context.Account, context.CancellationToken);
-        _stream.Rights = this;
+        _stream.Rights = rights;
     }
-
-    public AuditLog? Audit { get; init; }
 
     /// <summary>Runs until the client cancels the call or sends a malformed request, or nothing can ever be sent
     /// again. Some clients close a watcher without resetting its stream. etcd keeps those streams forever.</summary>
@@ -100,28 +99,23 @@ internal sealed class WatchSession : IWatchRights
         }
     }
 
-    public KvError Check(WatchRange range) => _authorizer.CheckRead(_login, range.Key, range.RangeEnd);
-
-    public void CatchUp(Action then) => _ = CatchUpAsync(then);
-
-    public string Describe(KvError denial) =>
-        $"rpc error: code = {GrpcErrors.ToStatus(denial).StatusCode} desc = {KvErrorTable.Text(denial)}";
-
     private Status FinalStatus(bool isCancelled)
     {
         if (isCancelled)
             return GrpcErrors.ToStatus(KvError.WatchCanceled);
-        return _stream.Denial switch
-        {
-            // After a watcher's last response, jetcd ignores Cancelled, but reports OK as a second completion. After a
-            // rejection it would stop retrying on Cancelled. The JSON gateway would add a line that clients misread.
-            KvError.None when _stream.HasHadWatchers && !_context.IsLocal => GrpcErrors.ToStatus(KvError.WatchCanceled),
+        KvError denial = _stream.Denial;
+        if (_context.IsLocal)
+            return GrpcErrors.ToStatus(denial); // the JSON gateway adds a line for each error, which clients misread
 
-            // A new login may help. After this code, Go's client logs in and resumes its watchers.
-            KvError.UserEmpty or KvError.InvalidAuthToken when !_context.IsLocal =>
-                new Status(StatusCode.Unavailable, KvErrorTable.Text(_stream.Denial)),
-            _ => GrpcErrors.ToStatus(_stream.Denial),
-        };
+        // After a watcher's last response, jetcd ignores Cancelled, but reports OK as a second completion. After a
+        // rejection it would stop retrying on Cancelled.
+        if (denial == KvError.None)
+            return GrpcErrors.ToStatus(_stream.HasHadWatchers ? KvError.WatchCanceled : _finalRefusal);
+
+        // After the code Unavailable, Go's client logs in and resumes its watchers. Those that have their rights go
+        // on without a gap, and it reports the refusal of the others.
+        bool mayResume = _stream.HadOtherWatchers || denial is KvError.UserEmpty or KvError.InvalidAuthToken;
+        return mayResume ? new Status(StatusCode.Unavailable, KvErrorTable.Text(denial)) : GrpcErrors.ToStatus(denial);
     }
 
     private WatchOutput Scan() => _stream.TryRead(out WatchOutput? output) ? output : throw new UnreachableException();
@@ -149,7 +143,7 @@ internal sealed class WatchSession : IWatchRights
         try
         {
             using CancellationTokenRegistration ending = _context.EndRequestsOn(cancellationToken);
-            while (await requests.MoveNext(CancellationToken.None))
+            while (_finalRefusal == KvError.None && await requests.MoveNext(CancellationToken.None))
             {
                 await PassAsync(requests.Current, cancellationToken);
                 while (_stream.IsSaturated)
@@ -191,7 +185,7 @@ internal sealed class WatchSession : IWatchRights
         {
             case WatchRequest.RequestUnionOneofCase.CreateRequest:
                 var create = WatchCreate.From(request.CreateRequest);
-                _stream.Create(create, await FindRefusalAsync(create.Range, cancellationToken));
+                Create(create, await _rights.CheckNewAsync(create.Range, cancellationToken));
                 break;
             case WatchRequest.RequestUnionOneofCase.CancelRequest:
                 _stream.Cancel(request.CancelRequest.WatchId);
@@ -204,37 +198,18 @@ internal sealed class WatchSession : IWatchRights
         }
     }
 
-    private async Task CatchUpAsync(Action then)
+    private void Create(WatchCreate create, KvError refusal)
     {
-        await Task.Yield(); // the hub's thread must not wait for room in the replica's inbox
-        await _authorizer.TryCatchUpAsync();
-        then();
-    }
-
-    private async ValueTask<string?> FindRefusalAsync(WatchRange range, CancellationToken cancellationToken)
-    {
-        KvError error = CheckNew(range);
-        if (Authorizer.IsDenial(error))
+        if (refusal == KvError.None)
         {
-            await _authorizer.TryCatchUpAsync();
-            error = CheckNew(range);
+            _hasAcceptedWatcher = true;
+            _stream.Create(create);
+            return;
         }
 
-        cancellationToken.ThrowIfCancellationRequested();
-        Audit?.OnWatch(_context, new KeyRange(range.Key, range.RangeEnd), GrpcErrors.ToStatus(error));
-        return error == KvError.None ? null : Describe(error);
-    }
-
-    // Checks the range that will actually be watched, not the range as written in the request. Permission for one key
-    // must not give access to all keys after it (GHSA-xg4h-6gfc-h4m8). As in etcd, a new watcher needs a current token.
-    private KvError CheckNew(WatchRange range)
-    {
-        KvError error = _authorizer.Identify(_context, out Caller caller);
-        if (error == KvError.None)
-            error = _authorizer.CheckRead(caller, range.Key, range.RangeEnd);
-
-        // A change of users between those two steps must not refuse a caller whose token is still current.
-        bool isOvertaken = error == KvError.AuthOldRevision && _authorizer.Identify(_context, out _) == KvError.None;
-        return isOvertaken ? Check(range) : error;
+        // Only a stream without watchers is ended, so that the end interrupts none.
+        if (!_hasAcceptedWatcher && _rights.Library.StallsAfterRefusal)
+            _finalRefusal = refusal;
+        _stream.Create(create, _rights.Describe(refusal));
     }
 }

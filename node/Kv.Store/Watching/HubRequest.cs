@@ -26,7 +26,7 @@ internal abstract record HubRequest
     /// <param name="OnBegun">Called before the first watcher is checked.</param>
     public sealed record CheckRights(Action OnBegun) : HubRequest;
 
-    /// <summary>The member has caught up since these watchers failed a check of their rights.</summary>
+    /// <summary>The time in which these suspended watchers could get their rights back has passed.</summary>
     public sealed record Recheck(WatchStream Stream, List<Watcher> Watchers) : HubRequest;
 
     public sealed record Tick(TimeSpan Now) : HubRequest;

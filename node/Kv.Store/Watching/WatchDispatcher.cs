@@ -97,8 +97,7 @@ internal sealed class WatchDispatcher
                 break;
             case HubRequest.CheckRights check:
                 check.OnBegun();
-                foreach (WatchStream stream in _streams)
-                    _suspensions.Check(stream, stream.State.Watchers.Values, _revision);
+                OnRightsChanged();
                 break;
             case HubRequest.Recheck recheck:
                 OnRecheck(recheck.Stream, recheck.Watchers);
@@ -188,34 +187,49 @@ internal sealed class WatchDispatcher
             Add(stream, create);
     }
 
-    private void OnRecheck(WatchStream stream, List<Watcher> watchers)
+    private void OnRightsChanged()
     {
-        List<(Watcher Watcher, KvError Denial)> denied = _suspensions.Recheck(stream, watchers, _revision);
-        if (denied.Count > 0 && stream.Rights is { } rights)
-            EndDenied(stream, rights, denied);
-        else
+        foreach (WatchStream stream in _streams)
+        {
+            _suspensions.Check(stream, stream.State.Watchers.Values, _revision);
             SendPendingProgress(stream);
+        }
     }
 
-    // Go's client hides the reason for a watcher's cancellation, but reports the status of a stream. So the stream
-    // itself ends, unless that would hit a watcher that still has its rights.
-    private void EndDenied(WatchStream stream, IWatchRights rights, List<(Watcher Watcher, KvError Denial)> denied)
+    private void OnRecheck(WatchStream stream, List<Watcher> suspension)
     {
-        bool areAll = denied.Count == stream.State.Watchers.Count;
+        List<(Watcher Watcher, KvError Denial)> denied = _suspensions.Recheck(stream, suspension, _revision);
+        if (denied.Count == 0 || stream.Rights is not { } rights)
+        {
+            SendPendingProgress(stream);
+            return;
+        }
+
+        // The client already knows that a watcher whose history was compacted has ended.
+        bool areAll = denied.Count == stream.State.Watchers.Count - stream.State.LostCount;
+        if (rights.EndsStream(areAll))
+            EndStream(stream, denied[0].Denial, hadOtherWatchers: !areAll);
+        else
+            CancelDenied(stream, rights, denied);
+    }
+
+    private void EndStream(WatchStream stream, KvError denial, bool hadOtherWatchers)
+    {
+        (stream.Denial, stream.HadOtherWatchers) = (denial, hadOtherWatchers);
+        foreach (Watcher watcher in stream.State.Watchers.Values)
+            Forget(watcher);
+        stream.State.Watchers.Clear();
+        stream.Finish();
+    }
+
+    private void CancelDenied(WatchStream stream, IWatchRights rights, List<(Watcher Watcher, KvError Denial)> denied)
+    {
         foreach ((Watcher watcher, KvError denial) in denied)
         {
             stream.State.Watchers.Remove(watcher.Id);
             Forget(watcher);
             long complete = Math.Min(watcher.Next - 1, _revision);
-            if (!areAll)
-                _delivery.DeliverTo(stream, WatchNotice.Denied(watcher.Id, complete, rights.Describe(denial)));
-        }
-
-        if (areAll)
-        {
-            stream.Denial = denied[0].Denial;
-            stream.Finish();
-            return;
+            _delivery.DeliverTo(stream, WatchNotice.Denied(watcher.Id, complete, rights.Describe(denial)));
         }
 
         SendPendingProgress(stream);

@@ -65,9 +65,12 @@ public sealed class WatchStream
     /// <summary>Set it before the first request. Null allows everything.</summary>
     public IWatchRights? Rights { get; set; }
 
-    /// <summary>Why all watchers have lost their rights, if they have. Read it only after <see cref="IsFinished"/>.
+    /// <summary>The lost right that has ended the stream, if any. Read it only after <see cref="IsFinished"/>.
     /// </summary>
     public KvError Denial { get; internal set; }
+
+    /// <summary>Whether the <see cref="Denial"/> has also ended watchers that were not denied.</summary>
+    public bool HadOtherWatchers { get; internal set; }
 
     /// <summary>Identifies the stream in the debug log.</summary>
     internal long Number { get; init; }

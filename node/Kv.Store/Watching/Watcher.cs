@@ -21,6 +21,10 @@ internal sealed class Watcher(WatchStream stream, long id, WatchCreate request)
     /// <summary>Whether the watcher has received events in the current progress interval.</summary>
     public bool HasRecentEvents { get; set; }
 
+    /// <summary>The watchers that were suspended together with this one; null unless it is suspended. The list also
+    /// identifies that suspension, so that the time of an earlier one cannot end a later one.</summary>
+    public List<Watcher>? Suspension { get; set; }
+
     /// <summary>The watcher's group in the live or catch-up index.</summary>
     public WatchGroup? Group { get; set; }
 
@@ -41,8 +45,8 @@ internal enum WatcherState
     /// <summary>Behind, and paused until its stream has room.</summary>
     Waiting,
 
-    /// <summary>Its caller seems to have lost the right to it. It gets no events until the member has caught up, and
-    /// has checked that again.</summary>
+    /// <summary>Its caller has no right to it at the moment. It gets no events until the right returns, or until it
+    /// ends because the right stays away.</summary>
     Suspended,
 
     /// <summary>Its next revision was compacted. The client has been notified, and the watcher stays until it is

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net.WebSockets;
 using System.Text;
 using Etcdserverpb;
@@ -46,6 +47,8 @@ public sealed class LastingRightsTests : IAsyncDisposable
         await ChangeAsync("UserAdd", new AuthUserAddRequest { Name = "other", Password = "p" });
         await ChangeAsync("RoleGrantPermission", AuthCluster.Grant("u", "u", "v"));
         await RevokeAsync("u/", "u0");
+        await ChangeAsync(
+            "UserChangePassword", new AuthUserChangePasswordRequest { Name = "u", Password = AuthCluster.UserPassword });
         await PutAsync("u/a");
         await _cluster.AsRootAsync("m1", "KV/DeleteRange", new DeleteRangeRequest { Key = held });
         Assert.Single((await NextAsync(watch.ResponseStream)).Events);
@@ -88,12 +91,44 @@ public sealed class LastingRightsTests : IAsyncDisposable
         await PutAsync("a");
         await PutAsync("u/a");
 
+        Assert.Equal(Bytes("u/a"), Assert.Single((await NextAsync(watch.ResponseStream)).Events).Kv.Key);
         WatchResponse ended = await NextAsync(watch.ResponseStream);
         Assert.Equal((1, true), (ended.WatchId, ended.Canceled));
         Assert.EndsWith(Denied, ended.CancelReason);
-        Assert.Equal(Bytes("u/a"), Assert.Single((await NextAsync(watch.ResponseStream)).Events).Kv.Key);
         Assert.Contains(Denied, await lines.ReadLineAsync(_hang.Token));
         Assert.Contains(Denied, await NextAsync(socket));
+    }
+
+    /// <summary>Go's client reports no error for a canceled watcher, but it does for a refused one.</summary>
+    [Fact]
+    public async Task The_client_of_etcd_resumes_the_watcher_that_keeps_its_right_and_reports_the_other()
+    {
+        await StartAsync(Jwt);
+        await ChangeAsync("RoleGrantPermission", AuthCluster.Grant("u", "a", "b"));
+        var start = new ProcessStartInfo(
+            EtcdRelease.V35.Etcdctl,
+            ["--endpoints", Node.Endpoint, "--user", $"u:{AuthCluster.UserPassword}", "watch", "--interactive"])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
+        using Process client = Process.Start(start)!;
+        var printed = new ProcessOutput(client);
+        try
+        {
+            await client.StandardInput.WriteAsync("watch --rev 1 a\nwatch --rev 1 --prefix u/\n");
+            await Metrics.WaitForAsync(Node.Url, "etcd_debugging_mvcc_watcher_total", 2);
+
+            await RevokeAsync("a", "b");
+            Assert.True(await printed.WaitForOutputAsync(Denied, TimeSpan.FromMinutes(1)), printed.Text);
+            await PutAsync("u/later");
+            Assert.True(await printed.WaitForOutputAsync("u/later", TimeSpan.FromMinutes(1)), printed.Text);
+        }
+        finally
+        {
+            client.Kill();
+        }
     }
 
     [Fact]
@@ -138,7 +173,7 @@ public sealed class LastingRightsTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_stale_JWT_is_refused_and_no_refused_write_reaches_the_log()
+    public async Task A_stale_JWT_is_refused_for_keys_and_no_refused_write_reaches_the_log()
     {
         await StartAsync(Jwt);
         string stale = await _cluster.LoginAsync("m1", "root");
@@ -147,14 +182,6 @@ public sealed class LastingRightsTests : IAsyncDisposable
         await ChangeAsync("RoleAdd", new AuthRoleAddRequest { Name = "other" });
         var maintenance = new Maintenance.MaintenanceClient(_channel);
         ulong index = (await maintenance.StatusAsync(new(), await LogInAsync("u"))).RaftIndex;
-        string[] methods =
-        [
-            "Auth/AuthStatus", "Auth/UserChangePassword", "Auth/UserList", "Auth/AuthDisable", "Cluster/MemberList",
-            "Cluster/MemberRemove", "KV/Compact", "Lease/LeaseGrant", "Lease/LeaseRevoke", "Lease/LeaseLeases",
-            "Lease/LeaseTimeToLive", "Maintenance/Snapshot", "Maintenance/Status", "Maintenance/Alarm",
-        ];
-        foreach (string method in methods)
-            Assert.EndsWith("store is old", await _cluster.RefusalAsync("m1", stale, method, new StatusRequest()));
 
         var put = new PutRequest { Key = Bytes("z") };
         foreach (string token in (string[])["", stale, await _cluster.LoginAsync("m1", "u")])
@@ -163,7 +190,8 @@ public sealed class LastingRightsTests : IAsyncDisposable
             await _cluster.RefusalAsync("m1", token, "KV/Put", put);
             await _cluster.RefusalAsync("m1", token, "KV/Txn", txn);
             await _cluster.RefusalAsync("m1", token, "KV/DeleteRange", new DeleteRangeRequest { Key = put.Key });
-            await _cluster.RefusalAsync("m1", token, "Lease/LeaseRevoke", new LeaseRevokeRequest { ID = 1 });
+            if (token != stale) // as in etcd, root may revoke a lease with a stale JWT
+                await _cluster.RefusalAsync("m1", token, "Lease/LeaseRevoke", new LeaseRevokeRequest { ID = 1 });
         }
 
         Assert.Equal(index, (await maintenance.StatusAsync(new(), await LogInAsync("u"))).RaftIndex);

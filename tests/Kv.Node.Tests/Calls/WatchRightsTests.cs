@@ -2,6 +2,7 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
 using Kv.Client;
+using Kv.Server.Calls;
 using Kv.Store;
 using WatchCall = Grpc.Core.AsyncDuplexStreamingCall<Etcdserverpb.WatchRequest, Etcdserverpb.WatchResponse>;
 
@@ -54,24 +55,47 @@ public sealed class WatchRightsTests
         Assert.Equal(StatusCode.Unavailable, ended.StatusCode);
     }
 
-    /// <summary>Other members acknowledged the revocation and the new grant before the watcher began.</summary>
-    [Theory]
-    [InlineData(0)]
-    [InlineData(2)]
-    public async Task A_replayed_revocation_that_was_taken_back_costs_no_event(int writes)
+    [Fact]
+    public async Task A_watcher_outlasts_the_same_password_but_its_token_does_not()
     {
         await using WatchServer server = await StartAsync();
         using ClientChannel channel = server.Connect();
         using WatchCall call = new Watch.WatchClient(channel).Watch(CallServer.As("u"));
         await CreateAsync(call, "a");
-        var caughtUp = new TaskCompletionSource();
-        server.CaughtUp = caughtUp.Task;
+
+        server.Parts.Auth.ChangePassword("u", "hash"u8, server.Parts.Tokens);
+        server.Put("a", "after");
+
+        Assert.Single((await NextAsync(call)).Events);
+        Assert.EndsWith("invalid auth token", (await CreateAsync(call, "a")).CancelReason, StringComparison.Ordinal);
+    }
+
+    /// <summary>On a member that lags, the grant may arrive only when the member catches up for its last check.
+    /// </summary>
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(2, false)]
+    [InlineData(2, true)]
+    public async Task A_revocation_that_is_taken_back_costs_no_event(int writes, bool lags)
+    {
+        await using WatchServer server = await StartAsync();
+        using ClientChannel channel = server.Connect();
+        using WatchCall call = new Watch.WatchClient(channel).Watch(CallServer.As("u"));
+        await CreateAsync(call, "a");
 
         await RevokeUntilSuspendedAsync(server, "a");
         for (int write = 0; write < writes; write++)
             server.Put("a", $"{write}");
-        Allow(server, "a");
-        caughtUp.SetResult();
+        if (lags)
+        {
+            server.OnCatchingUp = () => Allow(server, "a");
+            server.Time.Advance(WatchRights.RegrantWait);
+        }
+        else
+        {
+            Allow(server, "a");
+        }
+
         await Eventually.HoldsAsync(() => server.Hub.Counters.SlowWatchers == 0, "the watcher has resumed");
         server.Put("a", $"{writes}");
 
@@ -82,32 +106,109 @@ public sealed class WatchRightsTests
     }
 
     [Fact]
-    public async Task A_suspended_watcher_gets_no_event_and_holds_up_no_other()
+    public async Task A_second_revocation_gets_its_own_time()
     {
         await using WatchServer server = await StartAsync();
         Allow(server, "b");
         using ClientChannel channel = server.Connect();
         using WatchCall call = new Watch.WatchClient(channel).Watch(CallServer.As("u"));
+        await CreateAsync(call, "a");
+        await RevokeUntilSuspendedAsync(server, "a");
+        Allow(server, "a");
+        await Eventually.HoldsAsync(() => server.Hub.Counters.SlowWatchers == 0, "the watcher has resumed");
+        var firstEnded = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        server.OnCatchingUp = firstEnded.SetResult;
+
+        server.Time.Advance(WatchRights.RegrantWait / 2);
+        await RevokeUntilSuspendedAsync(server, "a");
+        server.Time.Advance(WatchRights.RegrantWait / 2);
+        await firstEnded.Task.WaitAsync(Eventually.Deadline);
+        Assert.True((await CreateAsync(call, "b")).Created);
+
+        Allow(server, "a");
+        server.Put("a", "v");
+        Assert.Single((await NextAsync(call)).Events);
+    }
+
+    /// <summary>After the code Unavailable, Go's library resumes the watcher that has kept its right.</summary>
+    [Theory]
+    [InlineData("grpc-go/1.75.0", true, "Unavailable")]
+    [InlineData("grpc-python-asyncio/1.51.1 grpc-c/29.0.0", true, "Unavailable")]
+    [InlineData("grpc-go/1.75.0", false, "PermissionDenied")]
+    [InlineData("grpc-java-netty/1.70.0", false, "PermissionDenied")]
+    [InlineData("grpc-java-netty/1.70.0", true, "canceled")]
+    [InlineData("grpc-node-js/1.13.0", true, "canceled")]
+    [InlineData("grpc-node-js/1.13.0", false, "canceled")]
+    public async Task A_denied_watcher_gets_no_event_and_ends_as_its_library_needs(
+        string agent, bool hasOther, string end)
+    {
+        await using WatchServer server = await StartAsync();
+        Allow(server, "b");
+        using ClientChannel channel = server.Connect(agent);
+        using WatchCall call = new Watch.WatchClient(channel).Watch(CallServer.As("u"));
         long revision = (await CreateAsync(call, "a")).Header.Revision;
-        await CreateAsync(call, "b");
-        var caughtUp = new TaskCompletionSource();
-        server.CaughtUp = caughtUp.Task;
+        server.OnCatchingUp = () => throw new RpcException(new Status(StatusCode.Unavailable, "no leader"));
 
         await RevokeUntilSuspendedAsync(server, "a");
         server.Put("a", "secret");
-        server.Put("b", "open");
-        Assert.Equal("open", Assert.Single((await NextAsync(call)).Events).Kv.Value.ToStringUtf8());
-        caughtUp.SetException(new RpcException(new Status(StatusCode.Unavailable, "no leader")));
+        if (hasOther)
+        {
+            await CreateAsync(call, "b");
+            server.Put("b", "open");
+            Assert.Equal("open", Assert.Single((await NextAsync(call)).Events).Kv.Value.ToStringUtf8());
+        }
 
-        WatchResponse ended = await NextAsync(call);
-        Assert.Equal((0, true, revision), (ended.WatchId, ended.Canceled, ended.Header.Revision));
+        server.Time.Advance(WatchRights.RegrantWait);
+
+        if (end == "canceled")
+        {
+            WatchResponse ended = await NextAsync(call);
+            Assert.Equal((0, true, revision), (ended.WatchId, ended.Canceled, ended.Header.Revision));
+        }
+        else
+        {
+            RpcException ended = await Assert.ThrowsAsync<RpcException>(() => NextAsync(call));
+            Assert.Equal((end, "etcdserver: permission denied"), ($"{ended.StatusCode}", ended.Status.Detail));
+        }
+
         Assert.Equal(0, server.Hub.Counters.SlowWatchers);
     }
 
-    private static Task RevokeUntilSuspendedAsync(WatchServer server, string key)
+    [Theory]
+    [InlineData("grpc-ruby/1.51.1 grpc-c/29.0.0")]
+    [InlineData("grpc-node-js/1.13.0")]
+    public async Task A_library_that_would_stall_gets_the_refusal_of_its_first_watcher_as_the_status(string agent)
+    {
+        await using WatchServer server = await StartAsync();
+        using ClientChannel channel = server.Connect(agent);
+        using WatchCall call = new Watch.WatchClient(channel).Watch(CallServer.As("forgotten"));
+
+        Assert.True((await CreateAsync(call, "a")).Canceled);
+
+        RpcException ended = await Assert.ThrowsAsync<RpcException>(() => NextAsync(call));
+        Assert.Equal(new Status(StatusCode.Unauthenticated, "etcdserver: invalid auth token"), ended.Status);
+    }
+
+    [Theory]
+    [InlineData("grpc-python/1.51.1", "b a")]
+    [InlineData("grpc-node-js/1.13.0", "a b")]
+    public async Task Another_refusal_leaves_the_stream_open_as_in_etcd(string agent, string keys)
+    {
+        await using WatchServer server = await StartAsync();
+        using ClientChannel channel = server.Connect(agent);
+        using WatchCall call = new Watch.WatchClient(channel).Watch(CallServer.As("u"));
+
+        foreach (string key in keys.Split(' '))
+            Assert.Equal(key == "b", (await CreateAsync(call, key)).Canceled);
+
+        Assert.False((await CreateAsync(call, "a")).Canceled);
+    }
+
+    private static async Task RevokeUntilSuspendedAsync(WatchServer server, string key)
     {
         server.Parts.Auth.RevokePermission("u", ByteString.CopyFromUtf8(key), ByteString.Empty);
-        return Eventually.HoldsAsync(() => server.Hub.Counters.SlowWatchers == 1, "the watcher is suspended");
+        await server.Time.WaitForTimerAsync(WatchRights.RegrantWait, TimeSpan.MaxValue);
+        Assert.Equal(1, server.Hub.Counters.SlowWatchers);
     }
 
     private static async Task<WatchServer> StartAsync()

@@ -39,8 +39,12 @@ internal sealed class WatchServer : IAsyncDisposable
             store.Auth, store, (SimpleTokens)store.Tokens, CatchUpAsync, takesCertificates: false);
         store.Auth.OnChanged = Hub.CheckRights;
         Parts = store;
-        _server.Add(new WatchGrpcService(Hub, authorizer, new WatchObserver(Metrics.Watch, Metrics.Requests)).Bind());
+        var observer = new WatchObserver(Metrics.Watch, Metrics.Requests);
+        _server.Add(new WatchGrpcService(Hub, authorizer, observer) { Time = Time }.Bind());
     }
+
+    /// <summary>Measures how long a watcher is without its right.</summary>
+    public ManualTime Time { get; } = new();
 
     public NodeMetrics Metrics { get; } = new(() => []);
 
@@ -52,9 +56,6 @@ internal sealed class WatchServer : IAsyncDisposable
 
     /// <summary>Applies the changes that other members have already acknowledged.</summary>
     public Action? OnCatchingUp { get; set; }
-
-    /// <summary>Ends each wait for those changes.</summary>
-    public Task CaughtUp { get; set; } = Task.CompletedTask;
 
     public GrpcServer Server => _server;
 
@@ -71,11 +72,15 @@ internal sealed class WatchServer : IAsyncDisposable
     }
 
     /// <summary>Opens a new connection with the smallest flow-control window that the client allows.</summary>
-    public ClientChannel Connect() => new(
+    /// <param name="userAgent">Replaces the user agent of gRPC for .NET, to imitate another library.</param>
+    public ClientChannel Connect(string userAgent = "test") => new(
         Address,
         new GrpcChannelOptions
         {
-            HttpHandler = new SocketsHttpHandler { InitialHttp2StreamWindowSize = 65_535 },
+            HttpHandler = new UserAgentHandler(userAgent)
+            {
+                InnerHandler = new SocketsHttpHandler { InitialHttp2StreamWindowSize = 65_535 },
+            },
             DisposeHttpClient = true,
         });
 
@@ -93,6 +98,17 @@ internal sealed class WatchServer : IAsyncDisposable
     private ValueTask CatchUpAsync()
     {
         OnCatchingUp?.Invoke();
-        return new ValueTask(CaughtUp);
+        return ValueTask.CompletedTask;
+    }
+
+    private sealed class UserAgentHandler(string userAgent) : DelegatingHandler
+    {
+        protected override Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            request.Headers.Remove("User-Agent");
+            request.Headers.TryAddWithoutValidation("User-Agent", userAgent);
+            return base.SendAsync(request, cancellationToken);
+        }
     }
 }
