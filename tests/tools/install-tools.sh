@@ -50,6 +50,7 @@ command -v ip >/dev/null || missing+=(iproute2)
 /usr/bin/python3 -c 'import seccomp' 2>/dev/null || missing+=(python3-seccomp)
 if [ "$all" = yes ]; then
     command -v chromium >/dev/null || missing+=(chromium fonts-dejavu-core)
+    ruby -e 'require "grpc"' 2>/dev/null || missing+=(ruby ruby-grpc)
     command -v strace >/dev/null || missing+=(strace)
     command -v busybox >/dev/null || missing+=(busybox)
     command -v skopeo >/dev/null || missing+=(skopeo)

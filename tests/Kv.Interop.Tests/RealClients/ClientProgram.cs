@@ -22,6 +22,22 @@ internal sealed record ClientProgram(string Name, string[] Command)
         ];
     }
 
+    /// <summary>Finds the applications in <c>tests/clients/plain</c>.</summary>
+    public static async Task<ClientProgram[]> FindPlainAsync()
+    {
+        string npm = await FolderAsync("get-npm-package.sh", "etcd3", "1.1.2");
+        string gem = await FolderAsync("get-etcdv3.sh");
+        return
+        [
+            new("npm-etcd3", ["env", $"NODE_PATH={npm}/node_modules", "node", Source("plain/npm-etcd3.js")]),
+            new("python-etcd3", ["/usr/bin/python3", Source("plain/python-etcd3.py")]),
+            new("ruby-etcdv3", ["ruby", "-I", $"{gem}/lib", Source("plain/ruby-etcdv3.rb")]),
+        ];
+    }
+
+    private static async Task<string> FolderAsync(string tool, params string[] arguments) =>
+        (await ProgramRun.StartAsync("bash", [Source($"../tools/{tool}"), .. arguments])).MustSucceed().Output.Trim();
+
     private static string Source(string name, [CallerFilePath] string path = "") =>
         Path.GetFullPath(Path.Combine(Path.GetDirectoryName(path)!, "../../clients", name));
 }

@@ -49,6 +49,12 @@ internal sealed class RunningClient : IDisposable
             Losses["progress"] = $"no \"{line}\" after {occasion}";
     }
 
+    /// <summary>Waits for a line, and fails the test if it does not come.</summary>
+    public async Task MustPrintAsync(Predicate<string> isIt, string what) =>
+        Assert.True(await _output.WaitForOutputAsync(isIt, WaitMax), $"{Name} did not print {what}.\n{Messages}");
+
+    public bool HasPrinted(string line) => _lines.Contains(line);
+
     /// <summary>Records the losses that the output shows. Repeats are allowed, since the writer retries.</summary>
     public void CheckOutput(IReadOnlyList<string> written)
     {
