@@ -16,19 +16,13 @@ public static class ChannelTls
         SocketsHttpHandler handler = ClientChannel.CreateHandler();
         SslClientAuthenticationOptions tls = handler.SslOptions;
         TrustAnchors? anchors = authorities is null ? null : TrustAnchors.FromPem(authorities);
-        tls.CertificateChainPolicy = anchors?.NewPolicy();
+        tls.CertificateChainPolicy = ChainPolicies.For(anchors);
         tls.RemoteCertificateValidationCallback = (stream, shown, chain, errors) =>
             (anchors is null && errors == SslPolicyErrors.None)
             || RequireTrusted(((SslStream)stream).TargetHostName, anchors, shown, chain, errors);
 
         if (own is not null)
-        {
-            // Send the whole chain: the server may trust only the issuer of the last certificate.
-            var chain = new X509Certificate2Collection();
-            chain.ImportFromPem(own.CertificateChain);
-            tls.ClientCertificateContext = SslStreamCertificateContext.Create(
-                X509Certificate2.CreateFromPem(own.CertificateChain, own.PrivateKey), chain, offline: true);
-        }
+            tls.ClientCertificateContext = CertificateContexts.FromPem(own.CertificateChain, own.PrivateKey);
 
         return new GrpcChannelOptions { HttpHandler = handler, DisposeHttpClient = true };
     }

@@ -1,6 +1,7 @@
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Grpc.Net.Client;
+using Kv.Client.Tls;
 
 namespace Kv.Client;
 
@@ -35,6 +36,7 @@ public sealed class ClientChannel : ChannelBase, IDisposable
         ConnectTimeout = TimeSpan.FromSeconds(5),
         EnableMultipleHttp2Connections = true,
         PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan,
+        SslOptions = { CertificateChainPolicy = ChainPolicies.TrustingSystem() },
         UseCookies = false,
         UseProxy = false,
     };

@@ -43,6 +43,7 @@ public sealed class StoreConnections
     public HttpMessageHandler CreateHandler()
     {
         var handler = new SocketsHttpHandler { AllowAutoRedirect = false, ConnectTimeout = ConnectLimit };
+        handler.SslOptions.CertificateChainPolicy = ChainPolicies.TrustingSystem();
         if (_authorities is not null)
             handler.SslOptions.RemoteCertificateValidationCallback = IsTrusted;
         return new FinalErrors(handler, _variable);
@@ -52,12 +53,8 @@ public sealed class StoreConnections
     {
         if (errors != SslPolicyErrors.RemoteCertificateChainErrors || chain is null)
             return errors == SslPolicyErrors.None;
-        using var custom = new X509Chain { ChainPolicy = _authorities!.NewPolicy() };
-        custom.ChainPolicy.ExtraStore.AddRange(chain.ChainPolicy.ExtraStore);
-        if (certificate is not X509Certificate2 leaf)
-            return false;
-        custom.Build(leaf);
-        return _authorities.FindFault(leaf, custom, CertificateUse.Serving) is null;
+        return certificate is X509Certificate2 leaf
+            && _authorities!.FindFault(leaf, chain, CertificateUse.Serving) is null;
     }
 
     private static TrustAnchors? Parse(string pem)

@@ -44,10 +44,10 @@ public static class CertificateNames
     }
 
     public static IReadOnlyList<string> DnsNames(X509Certificate2 certificate) =>
-        Read(certificate, names => names.EnumerateDnsNames());
+        [.. Read(certificate, NameKind.Dns).Select(name => name.Text)];
 
     public static IReadOnlyList<IPAddress> Addresses(X509Certificate2 certificate) =>
-        Read(certificate, names => names.EnumerateIPAddresses());
+        [.. Read(certificate, NameKind.Address).Select(name => new IPAddress(name.Bytes))];
 
     /// <summary>Whether the certificate is valid for a DNS name or IP address. The first label may be a wildcard:
     /// <c>*.example.com</c>.</summary>
@@ -55,9 +55,12 @@ public static class CertificateNames
     {
         ArgumentNullException.ThrowIfNull(host);
         if (IPAddress.TryParse(host.Trim('[', ']'), out IPAddress? address))
-            return Addresses(certificate).Contains(address);
-        string name = host.TrimEnd('.');
-        return name.Length > 0 && DnsNames(certificate).Any(pattern => Matches(pattern.TrimEnd('.'), name));
+            return Addresses(certificate).Any(each => each.MapToIPv6().Equals(address.MapToIPv6()));
+
+        // The host may end with a dot. A name in the certificate that does matches only the same spelling.
+        string name = host.EndsWith('.') ? host[..^1] : host;
+        return name.Length > 0 && DnsNames(certificate)
+            .Any(pattern => pattern.Equals(host, StringComparison.OrdinalIgnoreCase) || Matches(pattern, name));
     }
 
     private static bool Matches(string pattern, string name)
@@ -77,15 +80,18 @@ public static class CertificateNames
         return isText ? pair.ReadCharacterString((UniversalTagNumber)tag.TagValue) : null;
     }
 
-    private static List<T> Read<T>(
-        X509Certificate2 certificate, Func<X509SubjectAlternativeNameExtension, IEnumerable<T>> enumerate)
+    private static List<GeneralName> Read(X509Certificate2 certificate, NameKind kind)
     {
         ArgumentNullException.ThrowIfNull(certificate);
         try
         {
-            return [.. certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>().SelectMany(enumerate)];
+            X509Extension? names = certificate.Extensions[ExtensionIds.AlternativeNames];
+            if (names is null || CertificateSyntax.PredatesExtensions(certificate))
+                return [];
+            AsnReader sequence = new AsnReader(names.RawData, AsnEncodingRules.DER).ReadSequence();
+            return GeneralName.ReadAlternativeNames(sequence).FindAll(name => name.Kind == kind);
         }
-        catch (CryptographicException)
+        catch (Exception fault) when (fault is AsnContentException or CryptographicException)
         {
             return []; // malformed names match nothing
         }

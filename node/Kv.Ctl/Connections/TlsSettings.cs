@@ -1,5 +1,4 @@
 using System.Net.Security;
-using System.Security.Cryptography.X509Certificates;
 using Kv.Client;
 using Kv.Client.Tls;
 using Kv.Ctl.Options;
@@ -56,8 +55,7 @@ internal sealed class TlsSettings
 
     public SslClientAuthenticationOptions CreateOptions(string host) => new()
     {
-        CertificateChainPolicy = _anchors?.NewPolicy()
-            ?? new X509ChainPolicy { RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true },
+        CertificateChainPolicy = ChainPolicies.For(_anchors),
         ClientCertificateContext = _identity,
         RemoteCertificateValidationCallback = (_, certificate, chain, errors) => SkipsVerification
             || ChannelTls.RequireTrusted(ServerName ?? _usualName ?? host, _anchors, certificate, chain, errors),

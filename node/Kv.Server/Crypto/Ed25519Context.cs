@@ -4,13 +4,14 @@ using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using Kv.Client.Tls;
 
 namespace Kv.Server.Crypto;
 
 /// <summary>Lets SslStream use an Ed25519 key. OpenSSL does the handshake and supports such keys, but .NET creates a
 /// certificate context only for other types. So the context is created for a throwaway ECDSA certificate, and then
 /// its OpenSSL objects and its chain are replaced.
-/// <para>This relies on three private fields of .NET. If a new version renames them, loading the key fails with a
+/// <para>This relies on two private fields of .NET. If a new version renames them, loading the key fails with a
 /// message, and so do the tests. Other key types never run this code.</para></summary>
 internal static partial class Ed25519Context
 {
@@ -29,15 +30,14 @@ internal static partial class Ed25519Context
         Type type = typeof(SslStreamCertificateContext);
         SslStreamCertificateContext context = CreateThrowaway();
         if (type.GetField("KeyHandle", Private)?.GetValue(context) is not SafeHandle keyHandle
-            || type.GetField("CertificateHandle", Private)?.GetValue(context) is not SafeHandle certificateHandle
-            || type.GetField("<IntermediateCertificates>k__BackingField", Private) is not { } issuers)
+            || type.GetField("CertificateHandle", Private)?.GetValue(context) is not SafeHandle certificateHandle)
         {
             throw new NotSupportedException("this .NET version cannot use Ed25519 keys; use an ECDSA or RSA key");
         }
 
         Replace(keyHandle, key.DangerousGetHandle(), RetainKey, FreeKey);
         Replace(certificateHandle, chain[0].Handle, RetainCertificate, FreeCertificate);
-        issuers.SetValue(context, chain.Skip(1).ToList().AsReadOnly());
+        CertificateContexts.SetIssuers(context, [.. chain.Skip(1)]);
         return context;
     }
 

@@ -1,10 +1,13 @@
 using System.Formats.Asn1;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using Kv.Client.Tls;
 
 namespace Kv.Server.Crypto;
 
-/// <summary>The serial numbers from certificate revocation lists (RFC 5280 §5). As in etcd, a list's signature and
-/// dates are not checked, because the administrator supplied the file.
+/// <summary>The entries of certificate revocation lists (RFC 5280 §5). Each CA counts its own serial numbers, so an
+/// entry applies only to a certificate of the list's issuer. As in etcd, a list's signature and dates are not checked,
+/// because the administrator supplied the file.
 /// <code>
 ///   CertificateList ::= SEQUENCE { tbsCertList, signatureAlgorithm, signature }
 ///   tbsCertList     ::= SEQUENCE { version?, algorithm, issuer, thisUpdate, nextUpdate?,
@@ -13,8 +16,13 @@ namespace Kv.Server.Crypto;
 internal sealed class RevokedCertificates
 {
     private const string Label = "X509 CRL";
+    private const string CertificateIssuerExtension = "2.5.29.29";
 
-    private readonly HashSet<string> _serials = new(StringComparer.Ordinal);
+    // The common name, serial number, country, locality, province, street, organization, unit and postal code.
+    private static readonly string[] ComparedAttributes =
+        ["2.5.4.3", "2.5.4.5", "2.5.4.6", "2.5.4.7", "2.5.4.8", "2.5.4.9", "2.5.4.10", "2.5.4.11", "2.5.4.17"];
+
+    private readonly HashSet<(string Issuer, string Serial)> _entries = [];
 
     private RevokedCertificates()
     {
@@ -42,11 +50,20 @@ internal sealed class RevokedCertificates
         return revoked;
     }
 
-    public static string SerialOf(X509Certificate2 certificate) => ToText(certificate.SerialNumberBytes.Span);
+    /// <summary>Returns etcd's error for a revoked certificate, and null for any other.</summary>
+    public string? FindFault(ParsedCertificate parsed)
+    {
+        // A malformed certificate may have no readable issuer.
+        if (parsed.Defect is not null || !Contains(parsed.Certificate))
+            return null;
+        return $"transport: certificate serial {parsed.Certificate.SerialNumber.ToLowerInvariant()} revoked";
+    }
 
-    public bool Contains(X509Certificate2 certificate) => Contains(SerialOf(certificate));
-
-    public bool Contains(string serial) => _serials.Contains(serial);
+    public bool Contains(X509Certificate2 certificate)
+    {
+        string issuer = ReadIssuer(new AsnReader(certificate.IssuerName.RawData, AsnEncodingRules.DER));
+        return _entries.Contains((issuer, ToText(certificate.SerialNumberBytes.Span)));
+    }
 
     private static List<byte[]> ListsIn(TlsFile file)
     {
@@ -63,7 +80,7 @@ internal sealed class RevokedCertificates
         if (body.PeekTag() == Asn1Tag.Integer)
             body.ReadInteger();
         body.ReadSequence();
-        body.ReadSequence();
+        string issuer = ReadIssuer(body);
         while (body.HasData && IsTime(body.PeekTag()))
             body.ReadEncodedValue();
         if (!body.HasData || body.PeekTag() != Asn1Tag.Sequence)
@@ -71,7 +88,70 @@ internal sealed class RevokedCertificates
 
         AsnReader entries = body.ReadSequence();
         while (entries.HasData)
-            _serials.Add(ToText(entries.ReadSequence().ReadIntegerBytes().Span));
+        {
+            AsnReader entry = entries.ReadSequence();
+            string serial = ToText(entry.ReadIntegerBytes().Span);
+            issuer = FindOtherIssuer(entry) ?? issuer;
+            _entries.Add((issuer, serial));
+        }
+    }
+
+    /// <summary>In an indirect list, an entry can name the CA to which it and the following entries belong.</summary>
+    private static string? FindOtherIssuer(AsnReader entry)
+    {
+        entry.ReadEncodedValue(); // the date
+        if (!entry.HasData)
+            return null;
+
+        AsnReader extensions = entry.ReadSequence();
+        while (extensions.HasData)
+        {
+            AsnReader extension = extensions.ReadSequence();
+            if (extension.ReadObjectIdentifier() != CertificateIssuerExtension)
+                continue;
+            if (extension.PeekTag() == Asn1Tag.Boolean)
+                extension.ReadEncodedValue();
+            AsnReader names = new AsnReader(extension.ReadOctetString(), AsnEncodingRules.DER).ReadSequence();
+            var directoryName = new Asn1Tag(TagClass.ContextSpecific, 4, isConstructed: true);
+            while (names.PeekTag() != directoryName)
+                names.ReadEncodedValue();
+            return ReadIssuer(names.ReadSequence(directoryName));
+        }
+
+        return null;
+    }
+
+    /// <summary>Reads a name into a text for comparisons. Tools built with Go write the name of a list's issuer again,
+    /// in their own order and string types, and with only the attributes that they know. Comparing the bytes would
+    /// then let every revoked certificate in.</summary>
+    private static string ReadIssuer(AsnReader reader)
+    {
+        List<string> compared = [];
+        AsnReader parts = reader.ReadSequence();
+        while (parts.HasData)
+        {
+            AsnReader attributes = parts.ReadSetOf(skipSortOrderValidation: true);
+            while (attributes.HasData)
+            {
+                AsnReader attribute = attributes.ReadSequence();
+                string id = attribute.ReadObjectIdentifier();
+                if (ComparedAttributes.Contains(id))
+                    compared.Add($"{id}={ReadText(attribute).Trim().ToUpperInvariant()}");
+            }
+        }
+
+        return string.Join('\n', compared.Order(StringComparer.Ordinal));
+    }
+
+    private static string ReadText(AsnReader value)
+    {
+        Encoding encoding = (UniversalTagNumber)value.PeekTag().TagValue switch
+        {
+            UniversalTagNumber.BMPString => Encoding.BigEndianUnicode,
+            UniversalTagNumber.T61String => Encoding.Latin1,
+            _ => Encoding.UTF8,
+        };
+        return encoding.GetString(value.PeekContentBytes().Span);
     }
 
     private static bool IsTime(Asn1Tag tag) => tag == Asn1Tag.UtcTime || tag == Asn1Tag.GeneralizedTime;

@@ -2,6 +2,7 @@ using System.Formats.Asn1;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Kv.Client.Tls;
 
 namespace Kv.Server.Crypto;
 
@@ -42,7 +43,7 @@ internal sealed class TlsIdentity
             if (all[0].GetKeyAlgorithm() == EdwardsKey.Ed25519Oid)
                 return new TlsIdentity(all[0], Ed25519Context.Create(all, key));
             var certificate = X509Certificate2.CreateFromPem(all[0].ExportCertificatePem(), key);
-            return new TlsIdentity(certificate, SslStreamCertificateContext.Create(certificate, all, offline: true));
+            return new TlsIdentity(certificate, CertificateContexts.Create(certificate, all.Skip(1)));
         }
         catch (ArgumentException fault)
         {

@@ -45,7 +45,7 @@ internal sealed class SrvDiscovery(string domain, string service, TrustAnchors? 
         var options = new SslClientAuthenticationOptions
         {
             TargetHost = domain.TrimEnd('.'),
-            CertificateChainPolicy = authorities?.NewPolicy(),
+            CertificateChainPolicy = ChainPolicies.For(authorities),
             RemoteCertificateValidationCallback = (_, shown, chain, errors) =>
                 FindFault(shown as X509Certificate2, chain, errors) is { } fault
                     ? throw new AuthenticationException(fault)

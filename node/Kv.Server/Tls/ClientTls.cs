@@ -22,7 +22,7 @@ internal sealed class ClientTls(TlsFiles files, TlsMaterial material, TlsPolicy 
         {
             TargetHost = host,
             ClientCertificateContext = now.Calling?.Context,
-            CertificateChainPolicy = now.Authorities?.NewPolicy(),
+            CertificateChainPolicy = ChainPolicies.For(now.Authorities),
             EnabledSslProtocols = policy.Versions,
             CipherSuitesPolicy = policy.CipherSuites,
             AllowRenegotiation = false,
@@ -35,29 +35,30 @@ internal sealed class ClientTls(TlsFiles files, TlsMaterial material, TlsPolicy 
     private bool Accept(
         object stream, string host, X509Certificate2? shown, X509Chain? chain, SslPolicyErrors errors, TlsSnapshot now)
     {
-        if (FindFault(host, shown, chain, errors, now) is { } fault)
-            throw new CertificateRefusedException(fault, shown);
-        if (!files.IsSelfSigned && stream is RevocableTlsStream revocable && chain is not null)
-            material.Connections.Add(revocable, chain, CertificateUse.Serving, now);
+        if (files.IsSelfSigned)
+            return true;
+        if (shown is null || chain is null)
+            throw new CertificateRefusedException("tls: server didn't provide a certificate", shown);
+        if (!CertificateNames.MatchesHost(shown, host))
+        {
+            throw new CertificateRefusedException(
+                $"tls: failed to verify certificate: x509: certificate is not valid for {host}", shown);
+        }
+
+        PresentedChain presented = now.Authorities is null
+            ? RequirePathOfSystem(shown, chain, errors)
+            : PresentedChain.OfHandshake(shown, chain);
+        ShownChain accepted = _rules.Accept(presented, CertificateUse.Serving, now);
+        if (stream is RevocableTlsStream revocable)
+            material.Connections.Add(revocable, accepted, ConnectionKind.ToPeer, now);
         return true;
     }
 
-    private string? FindFault(
-        string host, X509Certificate2? shown, X509Chain? chain, SslPolicyErrors errors, TlsSnapshot now)
+    /// <summary>Returns the path that the platform has found to one of the system's CAs.</summary>
+    private static PresentedChain RequirePathOfSystem(X509Certificate2 shown, X509Chain chain, SslPolicyErrors errors)
     {
-        if (files.IsSelfSigned)
-            return null;
-        if (shown is null || chain is null)
-            return "tls: server didn't provide a certificate";
-        if (!CertificateNames.MatchesHost(shown, host))
-            return $"tls: failed to verify certificate: x509: certificate is not valid for {host}";
-        if (now.Authorities is null)
-        {
-            return errors == SslPolicyErrors.None
-                ? _rules.FindFaultBesides(shown, chain, now)
-                : "tls: failed to verify certificate: x509: certificate signed by unknown authority, or expired";
-        }
-
-        return _rules.FindFault(shown, chain, CertificateUse.Serving, now);
+        if (errors != SslPolicyErrors.None)
+            throw new CertificateRefusedException($"{CertificateRules.UnknownAuthority}, or expired", shown);
+        return new PresentedChain(chain.ChainElements.Select(element => element.Certificate), installed: []);
     }
 }

@@ -54,7 +54,7 @@ internal sealed class ServerTls(
 
         options.ClientCertificateRequired = true;
         options.AllowTlsResume = FullHandshakes.TryRequire(); // true only shares the context
-        options.CertificateChainPolicy = now.Authorities?.NewPolicy();
+        options.CertificateChainPolicy = ChainPolicies.TrustingNothing();
         options.RemoteCertificateValidationCallback = (_, shown, chain, _) =>
             Accept(tls, shown as X509Certificate2, chain, now);
         return options;
@@ -64,9 +64,10 @@ internal sealed class ServerTls(
     {
         if (shown is null || chain is null)
             throw new CertificateRefusedException("tls: client didn't provide a certificate", shown);
-        if (_rules.FindFault(shown, chain, CertificateUse.Calling, now) is { } fault)
-            throw new CertificateRefusedException(fault, shown);
-        material.Connections.Add(tls, chain, CertificateUse.Calling, now, IsForPeers);
+        if (now.Authorities is null)
+            throw new CertificateRefusedException(CertificateRules.UnknownAuthority, shown);
+        ShownChain accepted = _rules.Accept(PresentedChain.OfHandshake(shown, chain), CertificateUse.Calling, now);
+        material.Connections.Add(tls, accepted, IsForPeers ? ConnectionKind.FromPeer : ConnectionKind.FromClient, now);
         return true;
     }
 

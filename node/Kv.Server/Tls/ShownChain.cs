@@ -12,49 +12,50 @@ internal sealed class ShownChain
     private const int UnusedBytesMax = 8 * 1024;
 
     private readonly byte[][] _certificates;
-    private readonly string[] _serials;
     private readonly CertificateUse _use;
 
-    /// <param name="sent">The further certificates that were sent.</param>
-    /// <param name="verified">The chain that led to a trusted CA.</param>
-    public ShownChain(
-        X509Certificate2 leaf, IEnumerable<X509Certificate2> sent, X509Certificate2[] verified, CertificateUse use)
+    private ShownChain(IEnumerable<X509Certificate2> certificates, CertificateUse use)
     {
-        List<byte[]> kept = [leaf.RawData];
-        int unusedBytes = 0;
-        foreach (X509Certificate2 each in sent.DistinctBy(each => each.Thumbprint))
-        {
-            bool isUsed = Array.Exists(verified, other => other.Thumbprint == each.Thumbprint);
-            unusedBytes += isUsed ? 0 : each.RawDataMemory.Length;
-            if (each.Thumbprint != leaf.Thumbprint && (isUsed || unusedBytes <= UnusedBytesMax))
-                kept.Add(each.RawData);
-        }
-
-        _certificates = [.. kept];
-        _serials = Array.ConvertAll(verified, RevokedCertificates.SerialOf);
+        _certificates = [.. certificates.Select(each => each.RawData)];
         _use = use;
     }
 
-    /// <summary>Equal for chains that get the same verdict from any CAs.</summary>
+    /// <param name="path">The certificates that led to a trusted CA.</param>
+    public static ShownChain OfRemote(
+        PresentedChain presented, IReadOnlyList<ParsedCertificate> path, CertificateUse use)
+    {
+        HashSet<string> used = [.. path.Select(each => each.Hash)];
+        List<ParsedCertificate> kept = [];
+        int unusedBytes = 0;
+        foreach (ParsedCertificate each in presented.Sent)
+        {
+            bool isUsed = used.Contains(each.Hash);
+            unusedBytes += isUsed ? 0 : each.Certificate.RawDataMemory.Length;
+            if (isUsed || unusedBytes <= UnusedBytesMax)
+                kept.Add(each);
+        }
+
+        kept.AddRange(presented.Installed.Where(each => used.Contains(each.Hash)));
+        return new ShownChain(kept.Select(each => each.Certificate), use);
+    }
+
+    /// <summary>The certificates that this member shows.</summary>
+    public static ShownChain OfOwn(TlsIdentity own, CertificateUse use) =>
+        new([own.Certificate, .. own.Context.IntermediateCertificates], use);
+
+    /// <summary>Equal for chains that get the same verdict from any files.</summary>
     public string Fingerprint() =>
         $"{_use} {string.Concat(_certificates.Select(each => Convert.ToHexString(SHA256.HashData(each))))}";
 
-    public string? FindFault(RevokedCertificates revoked) =>
-        Array.Find(_serials, revoked.Contains) is { } serial ? $"certificate serial {serial} revoked" : null;
-
-    public string? FindFault(TrustAnchors authorities)
+    /// <summary>Returns why the files refuse the chain, or null. Dates are not checked, because expiry closes no
+    /// connection.</summary>
+    public string? FindFault(TrustFiles files)
     {
         X509Certificate2[] shown = Array.ConvertAll(_certificates, X509CertificateLoader.LoadCertificate);
         try
         {
-            using var chain = new X509Chain { ChainPolicy = authorities.NewPolicy() };
-            chain.ChainPolicy.ExtraStore.AddRange(shown[1..]);
-            chain.Build(shown[0]);
-            return authorities.FindFault(shown[0], chain, _use);
-        }
-        catch (CryptographicException fault)
-        {
-            return fault.Message;
+            var options = new VerifyOptions(_use) { IgnoresDates = true };
+            return files.Verify(new PresentedChain(shown, installed: []), options).Fault;
         }
         finally
         {

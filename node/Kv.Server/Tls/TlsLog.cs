@@ -28,6 +28,18 @@ internal static partial class TlsLog
     [LoggerMessage(LogLevel.Warning, "closing a connection whose certificate is no longer trusted")]
     public static partial void ClosingUntrusted(ILogger log, EndPoint? remoteAddr, string error);
 
+    [LoggerMessage(
+        LogLevel.Error,
+        "the peer CA file rejects this member's own certificate; open connections between members stay, but new ones "
+            + "may fail; add the certificate's CA to the file, or replace the certificate")]
+    public static partial void BundleRejectsOwnCertificate(ILogger log, string error);
+
+    [LoggerMessage(
+        LogLevel.Error,
+        "the peer revocation list rejects this member's own certificate; open connections between members stay, but "
+            + "new ones may fail; correct the list, or replace the certificate")]
+    public static partial void ListRejectsOwnCertificate(ILogger log, string error);
+
     [LoggerMessage(LogLevel.Error, "failed to check the certificates of open connections; will retry")]
     public static partial void FailedToCheckConnections(ILogger log, Exception fault);
 

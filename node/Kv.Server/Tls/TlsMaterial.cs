@@ -64,7 +64,8 @@ internal sealed class TlsMaterial
     private async Task<TlsSnapshot> SettledAsync()
     {
         await CurrentAsync();
-        return new TlsSnapshot(_serving?.Settled, Calling: null, _authorities?.Settled, _revoked?.Settled);
+        return new TlsSnapshot(
+            _serving?.Settled, (_calling ?? _serving)?.Settled, _authorities?.Settled, _revoked?.Settled);
     }
 
     private async Task ReloadIfChangedAsync()

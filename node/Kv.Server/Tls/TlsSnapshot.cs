@@ -7,4 +7,7 @@ namespace Kv.Server.Tls;
 /// <param name="Serving">The certificate for incoming connections.</param>
 /// <param name="Calling">The certificate for outgoing connections.</param>
 internal sealed record TlsSnapshot(
-    TlsIdentity? Serving, TlsIdentity? Calling, TrustAnchors? Authorities, RevokedCertificates? Revoked);
+    TlsIdentity? Serving, TlsIdentity? Calling, TrustAnchors? Authorities, RevokedCertificates? Revoked)
+{
+    public TrustFiles Trust => new(Authorities, Revoked);
+}

@@ -9,34 +9,43 @@ namespace Kv.Server.Tls;
 
 /// <summary>Closes connections whose certificate has lost its CA or was revoked, with one <see cref="CloseStep"/> a
 /// second. Expiry closes nothing. While there are no connections, no timer runs.</summary>
-/// <param name="readSettled">Reloads the files. A part is null while its file is invalid or has just changed.</param>
-internal sealed class TrustedConnections(Func<Task<TlsSnapshot>> readSettled, TimeProvider time, ILogger log)
+internal sealed class TrustedConnections
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
+    private readonly Func<Task<TlsSnapshot>> _readSettled;
+    private readonly TimeProvider _time;
+    private readonly ILogger _log;
     private readonly Lock _lock = new();
     private readonly HashSet<Connection> _open = [];
 
     // Only the running check uses these. Many connections share a certificate, and a verdict takes a millisecond.
     private readonly List<Connection> _checked = [];
-    private readonly Dictionary<string, string?> _verdicts = [];
+    private readonly Dictionary<(string Fingerprint, TrustFiles Files), string?> _verdicts = [];
+    private readonly QuorumGuard _guard;
     private ITimer? _timer;
     private int _isChecking;
 
+    /// <param name="readSettled">Reloads the files. A part is null while its file is invalid or has just changed.
+    /// </param>
+    public TrustedConnections(Func<Task<TlsSnapshot>> readSettled, TimeProvider time, ILogger log)
+    {
+        _readSettled = readSettled;
+        _time = time;
+        _log = log;
+        _guard = new QuorumGuard(Verify, log);
+    }
+
     /// <summary>Watches a connection until its stream is disposed.</summary>
     /// <param name="accepted">The files that accepted the certificate.</param>
-    /// <param name="isFromPeer">Whether another member dialed, which checks this member's certificate in turn.</param>
-    public void Add(
-        RevocableTlsStream stream, X509Chain chain, CertificateUse use, TlsSnapshot accepted, bool isFromPeer = false)
+    public void Add(RevocableTlsStream stream, ShownChain shown, ConnectionKind kind, TlsSnapshot accepted)
     {
-        X509Certificate2[] verified = [.. chain.ChainElements.Select(element => element.Certificate)];
-        var shown = new ShownChain(verified[0], chain.ChainPolicy.ExtraStore, verified, use);
-        var connection = new Connection(stream, shown)
+        var connection = new Connection(stream, shown, kind)
         {
-            Authorities = accepted.Authorities,
-            Revoked = accepted.Revoked,
-            IsOfPeer = isFromPeer || use == CertificateUse.Serving,
-            Served = isFromPeer ? accepted.Serving : null,
+            Files = accepted.Trust,
+            OwnServing = accepted.Serving,
+            OwnCalling = accepted.Calling,
+            Served = kind == ConnectionKind.FromPeer ? accepted.Serving : null,
         };
         stream.OnDisposed += () => Remove(connection);
         lock (_lock)
@@ -54,14 +63,11 @@ internal sealed class TrustedConnections(Func<Task<TlsSnapshot>> readSettled, Ti
             && id.RawData.AsSpan().SequenceEqual(other.Extensions[AuthorityKeyId]?.RawData);
     }
 
-    private static ShownChain ChainOf(TlsIdentity own) =>
-        new(own.Context.TargetCertificate, own.Context.IntermediateCertificates, [], CertificateUse.Serving);
-
     private ITimer StartTimer()
     {
         // The timer must not keep the context of the first connection alive.
         using AsyncFlowControl suppressed = ExecutionContext.SuppressFlow();
-        return time.CreateTimer(state => _ = CheckAllAsync(), state: null, CheckInterval, CheckInterval);
+        return _time.CreateTimer(state => _ = CheckAllAsync(), state: null, CheckInterval, CheckInterval);
     }
 
     private void Remove(Connection connection)
@@ -86,13 +92,13 @@ internal sealed class TrustedConnections(Func<Task<TlsSnapshot>> readSettled, Ti
             // The connections are listed first, so that none is judged by older files than those that accepted it.
             lock (_lock)
                 _checked.AddRange(_open);
-            TlsSnapshot settled = await readSettled();
+            TlsSnapshot settled = await _readSettled();
             foreach (Connection connection in _checked)
                 Check(connection, settled);
         }
         catch (Exception fault)
         {
-            TlsLog.FailedToCheckConnections(log, fault);
+            TlsLog.FailedToCheckConnections(_log, fault);
         }
         finally
         {
@@ -106,7 +112,7 @@ internal sealed class TrustedConnections(Func<Task<TlsSnapshot>> readSettled, Ti
     {
         if (connection.NextStep is null && FindFault(connection, settled) is { } fault)
         {
-            TlsLog.ClosingUntrusted(log, connection.Stream.Remote, fault);
+            TlsLog.ClosingUntrusted(_log, connection.Stream.Remote, fault);
             connection.NextStep = CloseStep.Drain;
         }
 
@@ -123,56 +129,66 @@ internal sealed class TrustedConnections(Func<Task<TlsSnapshot>> readSettled, Ti
 
     private string? FindFault(Connection connection, TlsSnapshot settled)
     {
-        string? fault = null;
-        if (settled.Revoked is { } revoked && revoked != connection.Revoked)
-            (fault, connection.Revoked) = (connection.Chain.FindFault(revoked), revoked);
-        if (fault is not null || settled.Authorities is not { } authorities || authorities == connection.Authorities)
-            return fault;
-
-        // A bundle that rejects this member itself is a mistake, or half of a change. Closing would cost the quorum.
-        if (connection.IsOfPeer && (settled.Serving is null || Verify(ChainOf(settled.Serving), authorities) != null))
+        // For a file that has not settled, the connection keeps the version by which it was last judged.
+        connection.OwnServing = settled.Serving ?? connection.OwnServing;
+        connection.OwnCalling = settled.Calling ?? connection.OwnCalling;
+        TrustFiles before = connection.Files;
+        var wanted = new TrustFiles(settled.Authorities ?? before.Authorities, settled.Revoked ?? before.Revoked);
+        if (wanted == before)
             return null;
-        connection.Authorities = authorities;
-        return Verify(connection.Chain, authorities);
+
+        connection.Files = connection.Kind == ConnectionKind.FromClient
+            ? wanted
+            : _guard.Choose(before, wanted, connection.OwnServing, connection.OwnCalling);
+        return connection.Files == before ? null : Verify(connection.Chain, connection.Files);
     }
 
     // The peer will cut this connection when it drops the CA of this member's previous certificate, and lose the
     // messages in flight. So it is asked to reconnect earlier, unless it would probably reject the new certificate.
     private static void DrainIfReissued(Connection connection, TlsSnapshot settled)
     {
-        if (settled is not { Serving: { } serving, Authorities: { } authorities })
+        if (settled is not { Serving: { } serving, Authorities: not null })
             return;
         if (connection.Served is not { } before || ReferenceEquals(before, serving))
             return;
         connection.Served = serving;
-        if (HaveSameIssuer(before.Context.TargetCertificate, serving.Context.TargetCertificate))
+        if (HaveSameIssuer(before.Certificate, serving.Certificate))
             return;
-        if (ChainOf(serving).FindFault(authorities) is null)
+        if (WouldBeAccepted(serving, settled.Trust))
             connection.Stream.OnClosing?.Invoke(CloseStep.Drain);
     }
 
-    private string? Verify(ShownChain chain, TrustAnchors authorities)
+    private static bool WouldBeAccepted(TlsIdentity serving, TrustFiles files)
     {
-        string fingerprint = chain.Fingerprint();
-        if (!_verdicts.TryGetValue(fingerprint, out string? fault))
-            _verdicts[fingerprint] = fault = chain.FindFault(authorities.WithoutDates());
+        var presented = new PresentedChain([serving.Certificate, .. serving.Context.IntermediateCertificates], []);
+        return files.Verify(presented, new VerifyOptions(CertificateUse.Serving)).Fault is null;
+    }
+
+    private string? Verify(ShownChain chain, TrustFiles files)
+    {
+        (string, TrustFiles) key = (chain.Fingerprint(), files);
+        if (!_verdicts.TryGetValue(key, out string? fault))
+            _verdicts[key] = fault = chain.FindFault(files);
         return fault;
     }
 
     /// <summary>An open connection, and the files against which it was last checked.</summary>
-    private sealed class Connection(RevocableTlsStream stream, ShownChain chain)
+    private sealed class Connection(RevocableTlsStream stream, ShownChain chain, ConnectionKind kind)
     {
         public RevocableTlsStream Stream => stream;
 
         public ShownChain Chain => chain;
 
-        public bool IsOfPeer { get; init; }
+        public ConnectionKind Kind => kind;
 
-        public TrustAnchors? Authorities { get; set; }
+        public TrustFiles Files { get; set; }
 
-        public RevokedCertificates? Revoked { get; set; }
+        /// <summary>This member's certificates, as of the last time that their files had settled.</summary>
+        public TlsIdentity? OwnServing { get; set; }
 
-        /// <summary>This member's certificate; null unless a peer opened the connection.</summary>
+        public TlsIdentity? OwnCalling { get; set; }
+
+        /// <summary>The certificate that this member showed; null unless a peer opened the connection.</summary>
         public TlsIdentity? Served { get; set; }
 
         /// <summary>Null while the certificate is trusted.</summary>

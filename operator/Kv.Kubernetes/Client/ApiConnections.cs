@@ -1,5 +1,5 @@
 using System.Net;
-using System.Net.Security;
+using Kv.Client.Tls;
 using Kv.Kubernetes.Configuration;
 using Settings = k8s.KubernetesClientConfiguration;
 
@@ -76,6 +76,8 @@ internal sealed class ApiConnections(KubernetesClientConfiguration config) : IDi
         if (config.Proxy is not null)
             sockets.Proxy = new WebProxy(config.Proxy);
 
+        sockets.SslOptions.CertificateChainPolicy = ChainPolicies.TrustingSystem();
+
         // The package's own check would also trust the system's roots, and would never reread the CA file.
         if (config is { SkipTlsVerify: false, Authorities: { } authorities })
         {
@@ -85,10 +87,7 @@ internal sealed class ApiConnections(KubernetesClientConfiguration config) : IDi
 
         // The package would send the certificate without its issuers.
         if (RenewedCredential.ChainOf(login) is [var own, .. var issuers])
-        {
-            sockets.SslOptions.ClientCertificateContext =
-                SslStreamCertificateContext.Create(own, [.. issuers], offline: true);
-        }
+            sockets.SslOptions.ClientCertificateContext = CertificateContexts.Create(own, issuers);
     }
 
     /// <summary>The typed methods fail a whole list if one of its objects is unreadable, so this exposes the method

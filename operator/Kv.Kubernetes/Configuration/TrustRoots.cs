@@ -2,6 +2,7 @@ using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Kv.Client.Tls;
 
 namespace Kv.Kubernetes.Configuration;
 
@@ -11,7 +12,7 @@ namespace Kv.Kubernetes.Configuration;
 public sealed class TrustRoots
 {
     private readonly Func<byte[]> _read;
-    private volatile X509Certificate2Collection _roots;
+    private volatile TrustAnchors _roots;
 
     private TrustRoots(Func<byte[]> read)
     {
@@ -41,21 +42,21 @@ public sealed class TrustRoots
     /// </exception>
     internal bool Accept(X509Certificate? certificate, X509Chain? sent, SslPolicyErrors errors)
     {
-        if (certificate is not X509Certificate2 leaf)
+        if (certificate is not X509Certificate2 leaf || sent is null)
             throw new AuthenticationException("the server sent no certificate");
         if (errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch))
             throw new AuthenticationException("the certificate is for another host name");
-        if (IsTrusted(leaf, sent))
+        if (FindFault(leaf, sent) is not { } fault)
             return true;
         throw new AuthenticationException(
-            "the configured CA did not sign the certificate, or one of them is not valid now. Its issuer is " +
+            $"the configured CA did not sign the certificate, or one of them is not valid ({fault}). Its issuer is " +
             $"{leaf.Issuer}, and it lasts until {leaf.NotAfter.ToUniversalTime():u}");
     }
 
-    private bool IsTrusted(X509Certificate2 leaf, X509Chain? sent)
+    private string? FindFault(X509Certificate2 leaf, X509Chain sent)
     {
-        if (ChainsToRoot(leaf, sent, _roots))
-            return true;
+        if (_roots.FindFault(leaf, sent, CertificateUse.Serving) is not { } fault)
+            return null;
 
         try
         {
@@ -64,57 +65,13 @@ public sealed class TrustRoots
         catch (Exception failure) when (
             failure is IOException or UnauthorizedAccessException or KubeConfigException)
         {
-            return false;
+            return fault;
         }
 
-        return ChainsToRoot(leaf, sent, _roots);
+        return _roots.FindFault(leaf, sent, CertificateUse.Serving);
     }
 
-    private static bool ChainsToRoot(X509Certificate2 leaf, X509Chain? sent, X509Certificate2Collection roots)
-    {
-        X509Certificate2[] shown = sent is null
-            ? [leaf]
-            : [leaf, .. sent.ChainPolicy.ExtraStore, .. sent.ChainElements.Select(each => each.Certificate)];
-        return roots.Any(anchor =>
-            (IsSame(anchor, leaf) || shown.Any(each => each.Issuer == anchor.Subject)) &&
-            ChainsTo(anchor, leaf, shown));
-    }
-
-    private static bool ChainsTo(X509Certificate2 anchor, X509Certificate2 leaf, X509Certificate2[] shown)
-    {
-        using var chain = new X509Chain();
-        chain.ChainPolicy.TrustMode = X509ChainTrustMode.CustomRootTrust;
-        chain.ChainPolicy.CustomTrustStore.Add(anchor);
-        chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
-        chain.ChainPolicy.DisableCertificateDownloads = true;
-
-        // The server may send another issue of the anchor, which the chain must not take in its place.
-        chain.ChainPolicy.ExtraStore.AddRange(shown.Where(each => each.Subject != anchor.Subject ||
-            !each.GetPublicKey().AsSpan().SequenceEqual(anchor.GetPublicKey())).ToArray());
-        if (chain.Build(leaf))
-            return true;
-
-        // .NET requires a self-signed root. Here, the chain only has to be valid up to the anchor. OpenSSL does not
-        // check the dates of the last certificate in such a chain.
-        DateTime now = TimeProvider.System.GetUtcNow().UtcDateTime;
-        if (now < anchor.NotBefore.ToUniversalTime() || now > anchor.NotAfter.ToUniversalTime())
-            return false;
-        const X509ChainStatusFlags NoRoot = X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot;
-        foreach (X509ChainElement element in chain.ChainElements)
-        {
-            if (element.ChainElementStatus.Any(status => (status.Status & ~NoRoot) != 0))
-                return false;
-            if (IsSame(element.Certificate, anchor))
-                return true;
-        }
-
-        return false;
-    }
-
-    private static bool IsSame(X509Certificate2 left, X509Certificate2 right) =>
-        left.RawDataMemory.Span.SequenceEqual(right.RawDataMemory.Span);
-
-    private static X509Certificate2Collection Load(byte[] pem)
+    private static TrustAnchors Load(byte[] pem)
     {
         var roots = new X509Certificate2Collection();
         try
@@ -127,7 +84,7 @@ public sealed class TrustRoots
         }
 
         return roots.Count > 0
-            ? roots
+            ? new TrustAnchors(roots)
             : throw new KubeConfigException("The CA bundle contains no certificate.");
     }
 }

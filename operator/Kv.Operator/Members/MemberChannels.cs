@@ -151,9 +151,7 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
         }
         else
         {
-            // A server's certificate can name any URL as the place of its issuer.
-            handler.SslOptions.CertificateChainPolicy =
-                new() { RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true };
+            handler.SslOptions.CertificateChainPolicy = ChainPolicies.TrustingSystem();
         }
 
         var channel = new ClientChannel(address, new GrpcChannelOptions { HttpHandler = handler });
@@ -192,7 +190,7 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
             TrustAnchors.FromPem(each.Authorities), each.Certificate.Length == 0 ? null : IdentityOf(each)));
         return new SslClientAuthenticationOptions
         {
-            CertificateChainPolicy = anchors.NewPolicy(),
+            CertificateChainPolicy = ChainPolicies.TrustingNothing(),
             ClientCertificateContext = identity,
 
             // Throwing, unlike returning false, brings the reason into the error message.
@@ -202,26 +200,19 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
                     : true,
         };
 
-        // .NET trusts only chains that end in a self-signed CA, so its verdict on the chain is not final.
         string? FindFault(X509Certificate2? shown, X509Chain? chain, SslPolicyErrors errors)
         {
             if (shown is null || chain is null)
                 return "tls: the server sent no certificate";
             if (errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch))
                 return $"x509: certificate is not valid for {host}";
-            return errors == SslPolicyErrors.None ? null : anchors.FindFault(shown, chain, CertificateUse.Serving);
+            return anchors.FindFault(shown, chain, CertificateUse.Serving);
         }
     }
 
     /// <summary>The client certificate with its intermediate CAs, whichever file they are in.</summary>
-    private static SslStreamCertificateContext IdentityOf(TlsCredentials trust)
-    {
-        var issuers = new X509Certificate2Collection();
-        issuers.ImportFromPem(trust.Certificate);
-        issuers.ImportFromPem(trust.Authorities);
-        return SslStreamCertificateContext.Create(
-            X509Certificate2.CreateFromPem(trust.Certificate, trust.Key), issuers, offline: true);
-    }
+    private static SslStreamCertificateContext IdentityOf(TlsCredentials trust) =>
+        CertificateContexts.FromPem(trust.Certificate, trust.Key, furtherIssuers: trust.Authorities);
 
     private sealed record ParsedCredentials(TrustAnchors Anchors, SslStreamCertificateContext? Identity);
 

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Kv.Client.Tls;
 
 namespace Kv.Operator.Trust;
 
@@ -79,12 +80,9 @@ public sealed record IssuedCertificate(string Certificate, string Key)
     {
         using var own = X509Certificate2.CreateFromPem(Certificate);
         using var issuer = X509Certificate2.CreateFromPem(authority.Certificate);
-        using var chain = new X509Chain();
-        chain.ChainPolicy.TrustMode = X509ChainTrustMode.CustomRootTrust;
-        chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
-        chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
-        chain.ChainPolicy.CustomTrustStore.Add(issuer);
-        return chain.Build(own) &&
+        var options = new VerifyOptions(CertificateUse.Serving) { IgnoresDates = true };
+        ChainVerdict verdict = new TrustAnchors([issuer]).Verify(new PresentedChain([own], installed: []), options);
+        return verdict.Fault is null &&
             names.All(name => own.MatchesHostname(name.Replace("*", "any", StringComparison.Ordinal)));
     }
 

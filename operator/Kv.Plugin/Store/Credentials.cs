@@ -68,7 +68,7 @@ internal sealed class Credentials : ICertificateReader
         // Windows cannot use a key for TLS that exists only in this process.
         if (OperatingSystem.IsWindows())
             leaf = X509CertificateLoader.LoadPkcs12(leaf.Export(X509ContentType.Pkcs12), password: null);
-        return SslStreamCertificateContext.Create(leaf, chain, offline: true);
+        return CertificateContexts.Create(leaf, chain.Skip(1));
     });
 
     private static IEnumerable<string> CertificatesOf(ClusterView cluster)

@@ -7,6 +7,7 @@ using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Grpc.Net.Client;
 using Kv.Client;
+using Kv.Client.Tls;
 using Kv.Ctl;
 using Kv.Plugin.Clusters;
 using Kv.Plugin.Kube;
@@ -121,14 +122,20 @@ internal sealed class StoreSession(ForwardedPort port, Credentials credentials, 
     private SslClientAuthenticationOptions TlsOptions()
     {
         const string Secret = Credentials.FromSecret;
-        X509ChainPolicy policy = credentials.ReadAuthorities(Secret).NewPolicy();
+        TrustAnchors anchors = credentials.ReadAuthorities(Secret);
         return new SslClientAuthenticationOptions
         {
-            CertificateChainPolicy = policy,
+            CertificateChainPolicy = ChainPolicies.TrustingNothing(),
             ClientCertificateContext = credentials.HasCertificate ? credentials.ReadIdentity(Secret, Secret) : null,
-            RemoteCertificateValidationCallback = (_, certificate, _, errors) =>
-                (errors & ~SslPolicyErrors.RemoteCertificateNameMismatch) == SslPolicyErrors.None &&
-                certificate is X509Certificate2 leaf && leaf.MatchesHostname(credentials.ServerName!),
+            RemoteCertificateValidationCallback = (_, certificate, chain, _) => IsTrusted(certificate, chain),
         };
+
+        bool IsTrusted(X509Certificate? certificate, X509Chain? chain)
+        {
+            if (certificate is not X509Certificate2 leaf || chain is null)
+                return false;
+            return leaf.MatchesHostname(credentials.ServerName!)
+                && anchors.FindFault(leaf, chain, CertificateUse.Serving) is null;
+        }
     }
 }

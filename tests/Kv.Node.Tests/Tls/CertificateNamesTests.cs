@@ -66,6 +66,9 @@ public sealed class CertificateNamesTests
     [InlineData("*.wild.example.com", true)]
     [InlineData("127.0.0.1", true)]
     [InlineData("127.0.0.2", false)]
+    [InlineData("::ffff:127.0.0.1", true)]
+    [InlineData("dot.example.com", false)] // the certificate has this name with a final dot
+    [InlineData("dot.example.com.", true)]
     [InlineData("::1", true)]
     [InlineData("[::1]", true)]
     [InlineData("alice", false)] // the common name does not count as a host
@@ -73,8 +76,10 @@ public sealed class CertificateNamesTests
     [InlineData(".", false)]
     public void Hosts_are_matched_against_the_SANs(string host, bool expected)
     {
-        var options =
-            new TestCertificateOptions { Hosts = ["a.example.com", "*.wild.example.com", "127.0.0.1", "::1"] };
+        var options = new TestCertificateOptions
+        {
+            Hosts = ["a.example.com", "*.wild.example.com", "dot.example.com.", "127.0.0.1", "::1"],
+        };
 
         Assert.Equal(expected, CertificateNames.MatchesHost(Authority.Issue("alice", options).Certificate, host));
     }

@@ -1,4 +1,3 @@
-using System.Security.Cryptography.X509Certificates;
 using Grpc.Core;
 using Kv.Client;
 using Kv.Client.Tls;
@@ -17,6 +16,15 @@ public sealed class OpenConnectionTests
 
     private static readonly string[] Peers =
         ["--peer-client-cert-auth", "--peer-trusted-ca-file", "ca.crt", "--peer-skip-client-san-verification"];
+
+    private static readonly GrpcServerOptions Endless = new()
+    {
+        PlainHttp = async call =>
+        {
+            await call.ResponseBody.FlushAsync(call.CancellationToken);
+            await new TaskCompletionSource().Task.WaitAsync(call.CancellationToken);
+        },
+    };
 
     // It has the name of the server's own CA, as a renewed CA does.
     private readonly TestAuthority _old = new();
@@ -40,8 +48,9 @@ public sealed class OpenConnectionTests
         }
         else
         {
-            TestCertificate revoked = change == "revoked" ? leaked : new TestCertificate(issuer.Certificate, "");
-            File.WriteAllBytes(server["revoked.crl"], _old.Revoke(revoked));
+            byte[] list =
+                change == "revoked" ? issuer.Revoke(leaked) : _old.Revoke(new TestCertificate(issuer.Certificate, ""));
+            File.WriteAllBytes(server["revoked.crl"], list);
         }
 
         Pass(server, seconds: 7);
@@ -82,9 +91,9 @@ public sealed class OpenConnectionTests
         List<CloseStep> steps = [];
         await using var stream = new RevocableTlsStream(new MemoryStream(), remote: null, leaveOpen: false);
         stream.OnClosing = steps.Add;
-        using var chain = new X509Chain { ChainPolicy = files.Authorities!.NewPolicy() };
-        chain.Build(_old.Issue("alice", new() { End = TimeSpan.FromHours(-1) }).Certificate);
-        connections.Add(stream, chain, CertificateUse.Calling, files);
+        var expired = new PresentedChain([_old.Issue("alice", new() { End = TimeSpan.FromHours(-1) }).Certificate], []);
+        var shown = ShownChain.OfRemote(expired, expired.Sent, CertificateUse.Calling);
+        connections.Add(stream, shown, ConnectionKind.FromClient, files);
 
         files = files with { Authorities = TrustAnchors.FromPem(server.Authority.Pem + _old.Pem) };
         Pass(server, seconds: 3);
@@ -102,15 +111,7 @@ public sealed class OpenConnectionTests
     [InlineData(false)]
     public async Task A_stream_between_peers_ends_when_either_side_drops_the_CA(bool isDialer)
     {
-        var endless = new GrpcServerOptions
-        {
-            PlainHttp = async call =>
-            {
-                await call.ResponseBody.FlushAsync(call.CancellationToken);
-                await new TaskCompletionSource().Task.WaitAsync(call.CancellationToken);
-            },
-        };
-        await using SecuredServer serving = await SecuredServer.StartAsync(Peers, UseOldAuthority, endless);
+        await using SecuredServer serving = await SecuredServer.StartAsync(Peers, UseOldAuthority, Endless);
         await using SecuredServer dialing = await SecuredServer.StartAsync(Peers, UseOldAuthority);
         using var http = new HttpClient(PeerHttp.CreateSockets(Eventually.Deadline, dialing.Tls.CallPeer));
         await using Stream stream = await http.GetStreamAsync(serving.Notes.Address);
@@ -120,6 +121,7 @@ public sealed class OpenConnectionTests
         File.WriteAllText(changed["ca.crt"], changed.Authority.Pem);
         Pass(changed, seconds: 10);
         Assert.Equal(0, CountClosed(changed)); // The bundle rejects the member's own certificate too.
+        Assert.Contains("unknown authority", Assert.Single(LinesWith(changed, "CA file rejects this member's own")));
 
         TestCertificate renewed = changed.Authority.Issue("server", SecuredServer.ForLoopback);
         renewed.WriteTo(changed["server.crt"], changed["server.key"]);
@@ -129,6 +131,52 @@ public sealed class OpenConnectionTests
         Assert.Equal(1, CountClosed(changed));
     }
 
+    [Theory]
+    [InlineData(true, "a corrected list")]
+    [InlineData(false, "a corrected list")]
+    [InlineData(true, "a new certificate")]
+    [InlineData(false, "the removal of the CA")]
+    public async Task A_list_that_revokes_the_member_itself_closes_no_stream_between_peers_until(
+        bool isDialer, string change)
+    {
+        var otherAuthority = new TestAuthority("other");
+        TestCertificate own = _old.Issue("own", SecuredServer.ForLoopback);
+        TestCertificate other = otherAuthority.Issue("member", SecuredServer.ForLoopback);
+        await using SecuredServer changed = await StartPeerAsync(own);
+        await using SecuredServer peer = await StartPeerAsync(other);
+        (SecuredServer dialing, SecuredServer serving) = isDialer ? (changed, peer) : (peer, changed);
+        using var http = new HttpClient(PeerHttp.CreateSockets(Eventually.Deadline, dialing.Tls.CallPeer));
+        await using Stream stream = await http.GetStreamAsync(serving.Notes.Address);
+        Task reading = stream.CopyToAsync(Stream.Null);
+
+        string revokesOther = TestAuthority.ToPem(otherAuthority.Revoke(other));
+        File.WriteAllText(changed["revoked.crl"], revokesOther + TestAuthority.ToPem(_old.Revoke(own)));
+        Pass(changed, seconds: 12);
+        Assert.Equal(0, CountClosed(changed));
+        string reason = Assert.Single(LinesWith(changed, "revocation list rejects this member's own certificate"));
+        Assert.Contains($"serial {own.Certificate.SerialNumber.ToLowerInvariant()} revoked", reason);
+
+        if (change == "a corrected list")
+            File.WriteAllText(changed["revoked.crl"], revokesOther);
+        else if (change == "a new certificate")
+            _old.Issue("own", SecuredServer.ForLoopback).WriteTo(changed["server.crt"], changed["server.key"]);
+        else
+            File.WriteAllText(changed["ca.crt"], _old.Pem);
+        Pass(changed, seconds: 10);
+        await Assert.ThrowsAnyAsync<IOException>(() => reading.WaitAsync(Eventually.Deadline));
+        Assert.Equal(1, CountClosed(changed));
+
+        Task<SecuredServer> StartPeerAsync(TestCertificate certificate) => SecuredServer.StartAsync(
+            [.. Peers, "--peer-crl-file", "revoked.crl"],
+            server =>
+            {
+                certificate.WriteTo(server["server.crt"], server["server.key"]);
+                File.WriteAllText(server["ca.crt"], _old.Pem + otherAuthority.Pem);
+                File.WriteAllBytes(server["revoked.crl"], _old.Revoke());
+            },
+            Endless);
+    }
+
     // The checks run on the thread that advances the clock.
     private static void Pass(SecuredServer server, int seconds)
     {
@@ -136,8 +184,10 @@ public sealed class OpenConnectionTests
             server.LetTimePass();
     }
 
-    private static int CountClosed(SecuredServer server) =>
-        server.Log.Lines.Count(line => line.Contains(Closing, StringComparison.Ordinal));
+    private static int CountClosed(SecuredServer server) => LinesWith(server, Closing).Count();
+
+    private static IEnumerable<string> LinesWith(SecuredServer server, string text) =>
+        server.Log.Lines.Where(line => line.Contains(text, StringComparison.Ordinal));
 
     private void UseOldAuthority(SecuredServer server)
     {

@@ -76,10 +76,12 @@ public sealed class SelfSignedCertificateTests : IDisposable
     public async Task A_client_can_use_the_certificate_as_a_trust_anchor()
     {
         await using SecuredServer server = await SecuredServer.StartAsync(["--auto-tls"]);
-        var anchors = TrustAnchors.FromPem(File.ReadAllText(server["data/fixtures/client/cert.pem"]));
+        string pem = File.ReadAllText(server["data/fixtures/client/cert.pem"]);
+        var anchors = TrustAnchors.FromPem(pem);
         await using SslStream stream = await server.ConnectAsync(options =>
         {
-            options.CertificateChainPolicy = anchors.NewPolicy();
+            options.CertificateChainPolicy = ChainPolicies.TrustingNothing();
+            options.CertificateChainPolicy.CustomTrustStore.ImportFromPem(pem);
             options.RemoteCertificateValidationCallback = (_, shown, chain, errors) =>
                 (errors & SslPolicyErrors.RemoteCertificateChainErrors) == 0
                 && anchors.FindFault((X509Certificate2)shown!, chain!, CertificateUse.Serving) is null;

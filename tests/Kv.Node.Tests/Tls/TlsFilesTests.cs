@@ -107,6 +107,7 @@ public sealed class TlsFilesTests
     public void Certificates_listed_in_a_CRL_are_revoked()
     {
         TestCertificate[] certificates = [.. Enumerable.Range(0, 5).Select(number => Root.Issue($"{number}"))];
+        certificates[2] = Inter.Issue("2");
         string pem = TestAuthority.ToPem(Root.Revoke(certificates[0], certificates[1]))
             + "and of another\n" + TestAuthority.ToPem(Inter.Revoke(certificates[2]));
 

@@ -151,7 +151,8 @@ public sealed class TrustAnchorsTests
     [Fact]
     public void Validation_uses_the_presented_certificate_and_not_a_stale_chain()
     {
-        using var chain = new X509Chain { ChainPolicy = AnchorsOf([Root.Certificate]).NewPolicy() };
+        using var chain = new X509Chain { ChainPolicy = ChainPolicies.TrustingNothing() };
+        chain.ChainPolicy.CustomTrustStore.Add(Root.Certificate);
         Assert.True(chain.Build(Root.Issue("good").Certificate));
 
         Assert.Equal(
@@ -177,7 +178,7 @@ public sealed class TrustAnchorsTests
         CertificateUse use = CertificateUse.Calling)
     {
         TrustAnchors trusted = AnchorsOf(anchors);
-        using var chain = new X509Chain { ChainPolicy = trusted.NewPolicy() };
+        using var chain = new X509Chain { ChainPolicy = ChainPolicies.TrustingNothing() };
         chain.ChainPolicy.ExtraStore.AddRange(sent);
         chain.Build(certificate);
         return trusted.FindFault(certificate, chain, use);

@@ -177,7 +177,7 @@ public sealed class ChainTests : IDisposable
                 ClientCertificateRequired = true,
                 AllowTlsResume = false,
                 ApplicationProtocols = [SslApplicationProtocol.Http11, SslApplicationProtocol.Http2],
-                CertificateChainPolicy = anchors.NewPolicy(),
+                CertificateChainPolicy = ChainPolicies.TrustingNothing(),
                 RemoteCertificateValidationCallback = (_, shown, built, _) => !checksClient ||
                     (shown is X509Certificate2 leaf && anchors.FindFault(leaf, built!, CertificateUse.Calling) is null),
             };

@@ -1,0 +1,130 @@
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Grpc.Core;
+using Kv.Backup;
+using Kv.Client;
+using Kv.Client.Tls;
+using Kv.Node.Tests.Grpc.Proto;
+using Kv.Peers.Outbound;
+using Kv.Testing.Certificates;
+using static Kv.Testing.Certificates.DraftExtension;
+
+namespace Kv.Node.Tests.Tls;
+
+/// <summary>Tests which certificates a program sends, and that it downloads none that the other side leaves out.
+/// </summary>
+public sealed class SentCertificatesTests
+{
+    private static readonly CertificateDraft OldRoot = CertificateDraft.Root("old", DraftKey.P256());
+    private static readonly CertificateDraft NewRoot = CertificateDraft.Root("new", DraftKey.P256());
+    private static readonly CertificateDraft CrossSigned = OldRoot.Issue(NewRoot.Name, NewRoot.Key).AsAuthority();
+    private static readonly CertificateDraft Issuing = NewRoot.Issue("issuing", DraftKey.P256()).AsAuthority();
+    private static readonly CertificateDraft Leaf =
+        Issuing.Issue("leaf", DraftKey.P256()).With(SubjectNames("IP:127.0.0.1"));
+
+    // k3s writes this order when it rotates a CA.
+    private static readonly CertificateDraft[] Rotated = [Leaf, Issuing, NewRoot, CrossSigned, OldRoot];
+
+    private static string KeyPem => PemEncoding.WriteString("PRIVATE KEY", Leaf.Key.PrivateKey);
+
+    [Fact]
+    public async Task A_member_sends_its_file_as_it_is_written()
+    {
+        CertificateDraft[] file = [Leaf, OldRoot, CrossSigned, Issuing, NewRoot, Issuing];
+        await using SecuredServer server = await StartAsync(file);
+
+        Assert.Equal(file.Select(each => $"CN={each.Name} CN={each.IssuerName}"), await ReceivedAsync(server));
+    }
+
+    [Fact]
+    public async Task An_unneeded_certificate_that_would_fail_each_handshake_is_left_out()
+    {
+        var shortKey = CertificateDraft.Root("short", DraftKey.Rsa(1024));
+        CertificateDraft malformed = OldRoot.With(SubjectKeyId([1]) with { IsCritical = true });
+        CertificateDraft brokenHash = OldRoot.Issue("other", NewRoot.Key) with { Signing = Signing.Sha1 };
+        await using SecuredServer server = await StartAsync([Leaf, shortKey, brokenHash, Issuing, malformed]);
+
+        Assert.Equal(["CN=leaf CN=issuing", "CN=issuing CN=new"], await ReceivedAsync(server));
+    }
+
+    [Fact]
+    public void A_file_that_is_too_large_for_a_handshake_is_reduced_to_its_chain()
+    {
+        IEnumerable<CertificateDraft> bundle = Enumerable.Repeat(OldRoot, 500);
+
+        SslStreamCertificateContext context = CertificateContexts.FromPem(PemOf([Leaf, .. bundle, Issuing]), KeyPem);
+
+        Assert.Equal("CN=issuing", Assert.Single(context.IntermediateCertificates).Subject);
+    }
+
+    [Fact]
+    public async Task Peers_and_tools_that_trust_only_the_old_root_accept_each_other_after_a_rotation()
+    {
+        await using SecuredServer server =
+            await StartAsync(Rotated, "--peer-client-cert-auth", "--peer-trusted-ca-file", "ca.crt");
+        using ClientChannel channel = server.Notes.Channel(
+            ChannelTls.CreateOptions(OldRoot.ToPem(), new KeyCertificatePair(PemOf(Rotated), KeyPem)));
+        using var peer = new HttpClient(PeerHttp.CreateSockets(Eventually.Deadline, server.Tls.CallPeer));
+
+        Assert.Equal("a", (await new Notes.NotesClient(channel).EchoAsync(new Note { Text = "a" })).Text);
+        Assert.Equal("welcome", await peer.GetStringAsync(server.Notes.Address));
+    }
+
+    [Theory]
+    [InlineData("peer")]
+    [InlineData("tool")]
+    [InlineData("tool with a bundle")]
+    [InlineData("store")]
+    public async Task A_URL_in_a_certificate_is_not_fetched(string caller)
+    {
+        using var named = new TcpListener(IPAddress.Loopback, port: 0);
+        named.Start();
+        string url = $"http://{named.LocalEndpoint}/";
+        CertificateDraft leaf = Leaf.With(IssuerUrl(url)).With(RevocationListUrl(url));
+
+        // Without a CA file, the member trusts the system's CAs.
+        await using SecuredServer server = await StartAsync([leaf], "--peer-skip-client-san-verification");
+        using var http = new HttpClient(caller switch
+        {
+            "peer" => PeerHttp.CreateSockets(Eventually.Deadline, server.Tls.CallPeer),
+            "store" => new StoreConnections(new() { Variables = _ => null }, "UNSET").CreateHandler(),
+            _ => ChannelTls.CreateOptions(caller == "tool" ? null : OldRoot.ToPem(), own: null).HttpHandler!,
+        });
+
+        Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => http.GetStringAsync(server.Notes.Address));
+
+        Assert.Contains("certificate", refusal.ToString());
+        Assert.False(named.Pending());
+    }
+
+    private static string PemOf(IEnumerable<CertificateDraft> file) => string.Concat(file.Select(each => each.ToPem()));
+
+    private static Task<SecuredServer> StartAsync(CertificateDraft[] file, params string[] flags) =>
+        SecuredServer.StartAsync(
+            flags,
+            server =>
+            {
+                File.WriteAllText(server["ca.crt"], OldRoot.ToPem());
+                File.WriteAllText(server["server.crt"], PemOf(file));
+                File.WriteAllText(server["server.key"], KeyPem);
+            },
+            ClientTlsTests.Welcomes);
+
+    private static async Task<string[]> ReceivedAsync(SecuredServer server)
+    {
+        X509Certificate2[] received = [];
+        await using SslStream stream = await server.ConnectAsync(options =>
+        {
+            options.AllowTlsResume = false;
+            options.RemoteCertificateValidationCallback = (_, _, chain, _) =>
+            {
+                received = [.. chain!.ChainPolicy.ExtraStore];
+                return received.Length > 0;
+            };
+        });
+        return [.. received.Select(each => $"{each.Subject} {each.Issuer}")];
+    }
+}
