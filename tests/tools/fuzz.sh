@@ -17,6 +17,7 @@ for assembly in Kv.Wire Kv.Store Kv.Files Kv.Peers Kv.Raft; do
     "$tools/sharpfuzz" "$copy/$assembly.dll"
 done
 "$tools/sharpfuzz" "$copy/kv-node.dll" Kv.Server.Gateway
+"$tools/sharpfuzz" "$copy/Kv.Client.dll" Kv.Client.Tls
 
 KV_FUZZ_COUNTERS=$(find "$tools" -path '*net10.0*' -name SharpFuzz.Common.dll) KV_FUZZ_SECONDS=${1:-600} \
     KV_FUZZ_TARGETS=${*:2} dotnet "$copy/Kv.Node.Tests.dll" -noLogo -noColor -showLiveOutput \

@@ -16,6 +16,7 @@ internal sealed record FuzzTarget(Func<IEnumerable<byte[]>> Examples, Func<byte[
         ["log-bytes"] = LogTargets.Bytes,
         ["log-records"] = LogTargets.Records,
         ["snap-file"] = LogTargets.Snap,
+        ["certificates"] = CertificateTargets.Chains,
     };
 
     /// <summary>Joins short items into one input, each behind a byte with its length.</summary>
