@@ -8,6 +8,8 @@
 # Pass the same binary twice to see the machine's noise. The extra scenario `status` measures a cheap typed method,
 # `span` a range of 10,000 keys of 1 KiB, and `large_range` and `large_put` a value of 1 MB.
 # `auth_put` and `auth_watch` are `put` and `watch` as a user who is not root.
+# `connect` opens connections with a client certificate, and `connect_chain` with one that is sent together with an
+# intermediate CA and the root. Both need TLS=1.
 # FLAGS_AFTER gives the second build more flags, to measure a feature.
 # Settings: PAIRS (3) of fresh members, TURNS (8) of each, REQUESTS (30000) per turn, and TLS, KV_BENCH and DATA of measure.sh
 set -euo pipefail
@@ -35,6 +37,7 @@ start_build() {
     node=("${builds[leader]}")
     initial="m$leader=$scheme://$(peer_of "$leader")"
     extra=(--log-level info --bcrypt-cost 4) # the lowest cost, so that hashing hides as little as possible
+    [[ $scenario != connect* ]] || extra+=(--trusted-ca-file "$data/ca.crt" --client-cert-auth)
     [ "$leader" = 1 ] || extra+=(${FLAGS_AFTER:-})
     start_member ours "$leader"
 }
@@ -90,6 +93,24 @@ run_watch() {
     [ "$(metric "$leader" etcd_debugging_mvcc_slow_watcher_total)" = 0 ]
 }
 
+# Each connection makes one call. The client is kv-bench, because h2load cannot send a certificate.
+connect() { # name of the certificate
+    local before count=300
+    before=$(cpu_ticks)
+    timeout 120 "${bench[@]}" range --serializable --connections "$count" --clients "$count" --total "$count" \
+        --cert "$data/$1.crt" --key "$data/$1.key" --endpoints "$(url_of "$leader")" > "$data/out"
+    note cpu_ns $((($(cpu_ticks) - before) * 10000000 / count))
+}
+
+run_connect() { connect member; }
+run_connect_chain() { connect chained; }
+
+set_up_connect_chain() {
+    issue issuing -CA "$data/ca.crt" -CAkey "$data/ca.key"
+    issue chained -CA "$data/issuing.crt" -CAkey "$data/issuing.key" -addext basicConstraints=CA:FALSE
+    cat "$data/issuing.crt" "$data/ca.crt" >> "$data/chained.crt"
+}
+
 set_up_watch() { send Watch/Watch watch -c 10 -m 10 -n 100 > /dev/null & }
 
 set_up_span() { fill_span; }
@@ -130,7 +151,7 @@ for scenario in "$@"; do
         for leader in 1 2; do
             start_build
             await_member "$leader"
-            (send KV/Put put -n 1) > /dev/null
+            [[ $scenario == connect* ]] || (send KV/Put put -n 1) > /dev/null
             ! declare -F "set_up_$scenario" > /dev/null || "set_up_$scenario"
             curl -sS -f -o /dev/null "$(http_of "$leader")/metrics" # writes by prefix count from the first scrape
             column=warmup "run_$scenario"
