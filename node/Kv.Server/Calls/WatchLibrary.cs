@@ -1,6 +1,6 @@
 namespace Kv.Server.Calls;
 
-/// <summary>How a client's library must be told that it has no right to a watcher. etcd never ends a watcher for that
+/// <summary>How a client's library reacts when it has no right to a watcher. etcd never ends a watcher for that
 /// reason, so the libraries disagree about it, and no single answer reaches the callers of all of them.</summary>
 /// <param name="HidesCancellation">The library does not report that the server has canceled one watcher, so only the
 /// end of the whole stream reaches its caller.</param>

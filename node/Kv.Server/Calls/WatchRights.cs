@@ -18,7 +18,8 @@ internal sealed class WatchRights(Authorizer authorizer, GrpcCall call, TimeProv
     private readonly CallLogin _login = authorizer.LoginOf(call);
 
     // The header is kept, because the hub may ask after the call's object has begun to serve another call.
-    private readonly string _userAgent = call.TryGetHeader("user-agent", out StringValues agent) ? agent.ToString() : "";
+    private readonly string _userAgent =
+        call.TryGetHeader("user-agent", out StringValues agent) ? agent.ToString() : "";
 
     public AuditLog? Audit { get; init; }
 

@@ -11,8 +11,8 @@ namespace Kv.Operator.Reconciling;
 /// the template, so it makes no pod outdated.</summary>
 internal sealed class PodPlacer(IKubernetesClient client)
 {
-    /// <summary>The CRDs that show Karpenter and GKE Autopilot. Both add a node for a pod that finds none. But Karpenter
-    /// ignores a pod that names nodes, and Autopilot restricts how a pod may select them.</summary>
+    /// <summary>The CRDs that show Karpenter and GKE Autopilot. Both add a node for a pod that finds none. But
+    /// Karpenter ignores a pod that names nodes, and Autopilot restricts how a pod may select them.</summary>
     private static readonly string[] ProvisionerDefinitions =
         ["nodepools.karpenter.sh", "allowlistedworkloads.auto.gke.io", "allowlistedv2workloads.auto.gke.io"];
 

@@ -47,8 +47,8 @@ public sealed class LastingRightsTests : IAsyncDisposable
         await ChangeAsync("UserAdd", new AuthUserAddRequest { Name = "other", Password = "p" });
         await ChangeAsync("RoleGrantPermission", AuthCluster.Grant("u", "u", "v"));
         await RevokeAsync("u/", "u0");
-        await ChangeAsync(
-            "UserChangePassword", new AuthUserChangePasswordRequest { Name = "u", Password = AuthCluster.UserPassword });
+        var samePassword = new AuthUserChangePasswordRequest { Name = "u", Password = AuthCluster.UserPassword };
+        await ChangeAsync("UserChangePassword", samePassword);
         await PutAsync("u/a");
         await _cluster.AsRootAsync("m1", "KV/DeleteRange", new DeleteRangeRequest { Key = held });
         Assert.Single((await NextAsync(watch.ResponseStream)).Events);

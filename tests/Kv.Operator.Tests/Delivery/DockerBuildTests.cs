@@ -105,7 +105,7 @@ public sealed class DockerBuildTests : IDisposable
             $"refused {Push}",
             "log_in",
             $"{Push} 2>&1",
-            "skopeo list-tags --tls-verify=false --creds tester:not-a-secret docker://$REGISTRY/kvoperator/kv-operator");
+            "skopeo list-tags --tls-verify=false --creds tester:not-a-secret docker://$REGISTRY/kvoperator/kv-node");
 
         Assert.Matches(
             $"(?s)'docker login 127.0.0.1:5000'.*Docker tries it with its own login.*Pushing.*\"{Releases.Current}\"",
