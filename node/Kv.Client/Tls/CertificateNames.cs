@@ -49,13 +49,17 @@ public static class CertificateNames
     public static IReadOnlyList<IPAddress> Addresses(X509Certificate2 certificate) =>
         [.. Read(certificate, NameKind.Address).Select(name => new IPAddress(name.Bytes))];
 
+    /// <summary>Whether the certificate names the address. An IPv4 address equals its IPv6 form.</summary>
+    public static bool HasAddress(X509Certificate2 certificate, IPAddress address) =>
+        Addresses(certificate).Any(each => each.MapToIPv6().Equals(address.MapToIPv6()));
+
     /// <summary>Whether the certificate is valid for a DNS name or IP address. The first label may be a wildcard:
     /// <c>*.example.com</c>.</summary>
     public static bool MatchesHost(X509Certificate2 certificate, string host)
     {
         ArgumentNullException.ThrowIfNull(host);
         if (IPAddress.TryParse(host.Trim('[', ']'), out IPAddress? address))
-            return Addresses(certificate).Any(each => each.MapToIPv6().Equals(address.MapToIPv6()));
+            return HasAddress(certificate, address);
 
         // The host may end with a dot. A name in the certificate that does matches only the same spelling.
         string name = host.EndsWith('.') ? host[..^1] : host;

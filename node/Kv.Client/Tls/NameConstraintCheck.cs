@@ -50,22 +50,20 @@ internal sealed class NameConstraintCheck
         return isExcluded ? "is excluded by a constraint" : null;
     }
 
-    private static NameParts? Split(GeneralName name)
+    /// <summary>Returns null for a name that is not valid for its kind.</summary>
+    private static NameParts? Split(GeneralName name) => name.Kind switch
     {
-        switch (name.Kind)
-        {
-            case NameKind.Address:
-                return new NameParts(Domain: "") { Address = name.Bytes };
-            case NameKind.Email:
-                return NameSyntax.SplitMailbox(name.Text) is var (local, domain)
-                    ? new NameParts(domain) { Local = local }
-                    : null;
-            case NameKind.Uri:
-                return NameSyntax.FindDomainOfUri(name.Text) is { } host ? new NameParts(host) : null;
-            default:
-                return NameSyntax.IsDomain(name.Text) ? new NameParts(name.Text) : null;
-        }
-    }
+        NameKind.Address => new NameParts(Domain: "") { Address = name.Bytes },
+        NameKind.Email => SplitEmail(name.Text),
+        NameKind.Uri => SplitDomain(NameSyntax.FindDomainOfUri(name.Text)),
+        _ => SplitDomain(name.Text),
+    };
+
+    private static NameParts? SplitEmail(string address) =>
+        NameSyntax.SplitMailbox(address) is var (local, domain) ? new NameParts(domain) { Local = local } : null;
+
+    private static NameParts? SplitDomain(string? domain) =>
+        domain is not null && NameSyntax.IsDomain(domain) ? new NameParts(domain) : null;
 
     private static bool Covers(GeneralName pattern, NameParts name)
     {

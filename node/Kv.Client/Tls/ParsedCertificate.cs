@@ -13,7 +13,6 @@ public sealed class ParsedCertificate
     private const string AnyUse = "2.5.29.37.0";
 
     private string[] _uses = [];
-    private string _encodedNames = "";
 
     /// <summary>Does not throw for a malformed certificate, but sets <see cref="Defect"/>.</summary>
     public ParsedCertificate(X509Certificate2 certificate)
@@ -75,6 +74,9 @@ public sealed class ParsedCertificate
 
     internal IReadOnlyList<GeneralName> Names { get; private set; } = [];
 
+    /// <summary>The extension with the alternative names, in hexadecimal; null if there is none.</summary>
+    internal string? EncodedNames { get; private set; }
+
     internal NameConstraints? NameConstraints { get; private set; }
 
     internal CertificatePolicies Policies { get; } = new();
@@ -95,11 +97,8 @@ public sealed class ParsedCertificate
         return _uses.Length == 0 || _uses.Contains(needed) || _uses.Contains(AnyUse);
     }
 
-    /// <summary>Whether both certificates are for the same names and key, even if their issuers differ.</summary>
-    internal bool IsSameEntityAs(ParsedCertificate other) =>
-        Subject == other.Subject
-        && _encodedNames == other._encodedNames
-        && Certificate.GetPublicKey().AsSpan().SequenceEqual(other.Certificate.GetPublicKey());
+    internal bool HasSubjectAndKeyOf(ParsedCertificate other) =>
+        Subject == other.Subject && Certificate.GetPublicKey().AsSpan().SequenceEqual(other.Certificate.GetPublicKey());
 
     private void ReadFields()
     {
@@ -159,7 +158,7 @@ public sealed class ParsedCertificate
                 AuthorityKeyId = ReadAuthorityKeyId(value.ReadSequence());
                 return true;
             case ExtensionIds.AlternativeNames:
-                _encodedNames = Convert.ToHexString(extension.RawData);
+                EncodedNames = Convert.ToHexString(extension.RawData);
                 Names = GeneralName.ReadAlternativeNames(value.ReadSequence());
                 return Names.Count > 0;
             case ExtensionIds.NameConstraints:

@@ -85,8 +85,7 @@ internal sealed class PathSearch(TrustAnchors anchors, PresentedChain presented,
         if (candidate.Defect is not null)
             return Passes(candidate.Defect);
 
-        // CAs that have cross-signed each other form a loop.
-        if (_path.Exists(candidate.IsSameEntityAs))
+        if (ClosesLoop(candidate))
             return false;
 
         ParsedCertificate child = _path[^1];
@@ -96,6 +95,24 @@ internal sealed class PathSearch(TrustAnchors anchors, PresentedChain presented,
         return Passes(FindOwnFault(candidate))
             && Passes(FindFaultAsIssuer(candidate, isAnchor))
             && Passes(isAnchor ? FindRevocationOfAnchor(candidate) : options.FindRevocation?.Invoke(candidate));
+    }
+
+    /// <summary>CAs that have cross-signed each other form a loop. A candidate is already in the path if a certificate
+    /// there has its subject, its key and its alternative names.</summary>
+    private bool ClosesLoop(ParsedCertificate candidate)
+    {
+        foreach (ParsedCertificate earlier in _path.Where(candidate.HasSubjectAndKeyOf))
+        {
+            if (earlier.EncodedNames == candidate.EncodedNames)
+                return true;
+
+            // Go stops looking here, and can then spend all its attempts in a loop. A search that did better would
+            // accept chains that etcd refuses.
+            if (earlier.EncodedNames is null || candidate.EncodedNames is null)
+                return false;
+        }
+
+        return false;
     }
 
     private string? FindOwnFault(ParsedCertificate certificate)

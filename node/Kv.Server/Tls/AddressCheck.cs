@@ -29,7 +29,7 @@ internal sealed class AddressCheck(INameResolver resolver, TimeProvider time)
             return null;
 
         IPAddress from = end.Address.IsIPv4MappedToIPv6 ? end.Address.MapToIPv4() : end.Address;
-        if (addresses.Contains(from))
+        if (CertificateNames.HasAddress(certificate, from))
             return null;
         if (names.Count == 0)
             return $"x509: certificate is valid for {string.Join(", ", addresses)}, not {from}";

@@ -90,6 +90,17 @@ public sealed class PathSearchTests
         Assert.Contains("attempts limit reached", Judge([Leaf, .. maze], Root));
     }
 
+    [Fact]
+    public void A_loop_that_uses_up_the_attempts_of_etcd_does_so_here_too()
+    {
+        var selfSigned = CertificateDraft.Root(Issuer.Name, Issuer.Key);
+        CertificateDraft limited = selfSigned.With(SubjectNames("DNS:a.test")).With(NameConstraints(["DNS:test"], []));
+        CertificateDraft leaf = Leaf.With(SubjectNames("DNS:other"));
+
+        Assert.Null(Judge([leaf, limited, Issuer], Root));
+        Assert.Contains("attempts limit reached", Judge([leaf, limited, selfSigned, Issuer], Root));
+    }
+
     [Theory]
     [InlineData(400, false)]
     [InlineData(600, true)]

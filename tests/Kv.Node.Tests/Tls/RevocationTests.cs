@@ -76,7 +76,7 @@ public sealed class RevocationTests
     [Fact]
     public void An_entry_of_an_indirect_list_applies_to_the_CA_that_it_names()
     {
-        DraftExtension names = DraftExtension.SubjectNames("DNS:test", "dirName:issuing");
+        var names = DraftExtension.SubjectNames("DNS:test", "dirName:issuing");
         byte[] extension = (names with { Id = "2.5.29.29", IsCritical = true }).Encode();
         byte[] list = ListOf(CertificateDraft.EncodeName("upper"), Der.Sequence(extension));
 
@@ -90,8 +90,8 @@ public sealed class RevocationTests
     private static byte[] ListOf(byte[] issuer, byte[]? entryExtensions = null)
     {
         byte[] now = Der.Time(TimeProvider.System.GetUtcNow());
-        byte[] entries = Der.Sequence(Der.Sequence(Der.Integer(1), now, entryExtensions ?? []));
-        byte[] body = Der.Sequence(Der.Integer(1), Root.Key.AlgorithmOf(Signing.Sha256), issuer, now, entries);
+        byte[] entries = Der.Sequence(Der.Sequence(Der.Number(1), now, entryExtensions ?? []));
+        byte[] body = Der.Sequence(Der.Number(1), Root.Key.AlgorithmOf(Signing.Sha256), issuer, now, entries);
         return CertificateDraft.Sign(body, Root.Key, Signing.Sha256);
     }
 

@@ -51,8 +51,8 @@ public sealed record CertificateDraft(string Name, DraftKey Key, string IssuerNa
         DateTimeOffset now = TimeProvider.System.GetUtcNow();
         bool hasExtensions = Version == 3 && Extensions.Count > 0;
         return Der.Sequence(
-            Version == 1 ? [] : Der.Field(0, Der.Integer(Version - 1)),
-            Der.Integer(Serial),
+            Version == 1 ? [] : Der.Field(0, Der.Number(Version - 1)),
+            Der.Number(Serial),
             Signer.AlgorithmOf(Signing),
             EncodeName(IssuerName, IssuerNameType),
             Der.Sequence(Der.Time(now + From), Der.Time(now + End)),

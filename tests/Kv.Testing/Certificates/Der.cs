@@ -33,7 +33,7 @@ public static class Der
 
     public static byte[] Id(string id) => Write(writer => writer.WriteObjectIdentifier(id));
 
-    public static byte[] Integer(long number) => Write(writer => writer.WriteInteger(number));
+    public static byte[] Number(long number) => Write(writer => writer.WriteInteger(number));
 
     public static byte[] Time(DateTimeOffset time) => Write(writer => writer.WriteUtcTime(time));
 

@@ -62,7 +62,7 @@ public sealed record DraftExtension(string Id, byte[] Value, string Description)
         $"requirePolicy:{requireAfter} inhibitMapping:{inhibitMappingAfter}");
 
     public static DraftExtension InhibitAnyPolicy(int after) =>
-        new("2.5.29.54", Der.Integer(after), $"inhibitAnyPolicy:{after}");
+        new("2.5.29.54", Der.Number(after), $"inhibitAnyPolicy:{after}");
 
     /// <summary>Says where the issuer's certificate can be downloaded.</summary>
     public static DraftExtension IssuerUrl(string url) => new(

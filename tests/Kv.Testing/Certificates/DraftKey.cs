@@ -65,7 +65,7 @@ public sealed record DraftKey(
         byte[] pss = Der.Sequence(
             Der.Field(0, sha256),
             Der.Field(1, Der.Sequence(Der.Id("1.2.840.113549.1.1.8"), sha256)),
-            Der.Field(2, Der.Integer(SHA256.HashSizeInBytes)));
+            Der.Field(2, Der.Number(SHA256.HashSizeInBytes)));
         return signing switch
         {
             Signing.Pss => Der.Sequence(Der.Id("1.2.840.113549.1.1.10"), pss),

@@ -21,6 +21,7 @@ internal sealed class ChainJudge : IAsyncDisposable
 {
     // A member waits before it dials a peer again, so more peers give more verdicts in a second.
     private const int PeerCount = 8;
+    private const int SilentDialsMax = 60;
 
     private static readonly TimeSpan DialMax = TimeSpan.FromSeconds(60);
 
@@ -43,11 +44,7 @@ internal sealed class ChainJudge : IAsyncDisposable
     public async Task<bool> AcceptsAsync(Hierarchy hierarchy, Role role)
     {
         if (role == Role.Server)
-        {
-            _dialing ??= LaunchDialing();
-            using TcpClient connection = await NextDialAsync();
-            return ChainPresenter.IsAcceptedAsServer(hierarchy, connection);
-        }
+            return await AcceptsServerAsync(hierarchy);
 
         _called ??= await NodeProcess.StartAsync(_program, SettingsOf("called"));
         NodeSettings settings = _called.Settings;
@@ -65,6 +62,19 @@ internal sealed class ChainJudge : IAsyncDisposable
             await node.DisposeAsync();
         _peers.ForEach(peer => peer.Dispose());
         _folder.Dispose();
+    }
+
+    private async Task<bool> AcceptsServerAsync(Hierarchy hierarchy)
+    {
+        _dialing ??= LaunchDialing();
+        for (int dial = 0; dial < SilentDialsMax; dial++)
+        {
+            using TcpClient connection = await NextDialAsync();
+            if (ChainPresenter.IsAcceptedAsServer(hierarchy, connection) is { } isAccepted)
+                return isAccepted;
+        }
+
+        throw new TimeoutException($"{_program} gives no verdict on {hierarchy}");
     }
 
     private NodeSettings SettingsOf(string name)

@@ -12,6 +12,7 @@ namespace Kv.Interop.Tests.Tls.Hierarchies;
 internal static class ChainPresenter
 {
     private const int HangMilliseconds = 30_000;
+    private const int SilenceMilliseconds = 500;
 
     private static readonly BcTlsCrypto Crypto = new();
 
@@ -19,6 +20,7 @@ internal static class ChainPresenter
     public static bool IsAcceptedAsCaller(Hierarchy hierarchy, string address)
     {
         using var connection = new TcpClient();
+        connection.ReceiveTimeout = HangMilliseconds;
         connection.Connect(IPEndPoint.Parse(address));
         return ReceivesData(connection, stream =>
         {
@@ -30,19 +32,29 @@ internal static class ChainPresenter
     }
 
     /// <summary>Answers a member that has dialed. The member has accepted the certificates if it sends a request.
+    /// Returns null if it stays silent, as it does if it has canceled the request and keeps the connection for later.
     /// </summary>
-    public static bool IsAcceptedAsServer(Hierarchy hierarchy, TcpClient connection) =>
-        ReceivesData(connection, stream =>
+    public static bool? IsAcceptedAsServer(Hierarchy hierarchy, TcpClient connection)
+    {
+        connection.ReceiveTimeout = SilenceMilliseconds;
+        try
         {
-            var tls = new TlsServerProtocol(stream);
-            tls.Accept(new Server(hierarchy));
-            return tls.Stream;
-        });
+            return ReceivesData(connection, stream =>
+            {
+                var tls = new TlsServerProtocol(stream);
+                tls.Accept(new Server(hierarchy));
+                return tls.Stream;
+            });
+        }
+        catch (IOException fault) when (IsTimeout(fault))
+        {
+            return null;
+        }
+    }
 
     private static bool ReceivesData(TcpClient connection, Func<Stream, Stream> shakeHands)
     {
         connection.NoDelay = true;
-        connection.ReceiveTimeout = HangMilliseconds;
         try
         {
             return shakeHands(connection.GetStream()).ReadByte() >= 0;
@@ -54,9 +66,11 @@ internal static class ChainPresenter
     }
 
     // A hang, or a bug in this class, must not count as a refusal.
-    private static bool IsFaultOfTest(IOException fault) => fault
-        is TlsFatalAlert { AlertDescription: AlertDescription.internal_error, InnerException: not IOException }
-        or { InnerException: SocketException { SocketErrorCode: SocketError.TimedOut } };
+    private static bool IsFaultOfTest(IOException fault) => IsTimeout(fault) || fault
+        is TlsFatalAlert { AlertDescription: AlertDescription.internal_error, InnerException: not IOException };
+
+    private static bool IsTimeout(IOException fault) =>
+        fault.GetBaseException() is SocketException { SocketErrorCode: SocketError.TimedOut };
 
     private static ProtocolVersion[] VersionsOf(Hierarchy hierarchy) =>
         (hierarchy.UsesTls12 ? ProtocolVersion.TLSv12 : ProtocolVersion.TLSv13).Only();
