@@ -16,7 +16,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.5.0"
+    app.kubernetes.io/version: "10.6.0"
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -33,7 +33,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.5.0"
+    app.kubernetes.io/version: "10.6.0"
 automountServiceAccountToken: false
 ---
 apiVersion: apiextensions.k8s.io/v1
@@ -42,7 +42,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.5.0"
+    app.kubernetes.io/version: "10.6.0"
   name: kvclusters.kvoperator.io
 spec:
   group: kvoperator.io
@@ -2827,7 +2827,7 @@ spec:
                     type: boolean
                     default: true
               version:
-                description: "Release of kv-node to run, such as 10.5.0, or the etcd version that it reports, such as 3.7.1. It is used as the tag of the image repository configured in the operator. If unset, a new cluster gets the operator's default version and an existing cluster keeps its version."
+                description: "Release of kv-node to run, such as 10.6.0, or the etcd version that it reports, such as 3.7.1. It is used as the tag of the image repository configured in the operator. If unset, a new cluster gets the operator's default version and an existing cluster keeps its version."
                 type: string
                 minLength: 1
                 maxLength: 64
@@ -3782,7 +3782,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.5.0"
+    app.kubernetes.io/version: "10.6.0"
   name: kvrestores.kvoperator.io
 spec:
   group: kvoperator.io
@@ -4098,7 +4098,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.5.0"
+    app.kubernetes.io/version: "10.6.0"
   name: kvsnapshots.kvoperator.io
 spec:
   group: kvoperator.io
@@ -4485,7 +4485,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.5.0"
+    app.kubernetes.io/version: "10.6.0"
   name: kvusers.kvoperator.io
 spec:
   group: kvoperator.io
@@ -4687,7 +4687,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.5.0"
+    app.kubernetes.io/version: "10.6.0"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
@@ -4703,7 +4703,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.5.0"
+    app.kubernetes.io/version: "10.6.0"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
@@ -4718,7 +4718,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.5.0"
+    app.kubernetes.io/version: "10.6.0"
 rules:
   - apiGroups:
     - kvoperator.io
@@ -4938,7 +4938,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.5.0"
+    app.kubernetes.io/version: "10.6.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -4956,7 +4956,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.5.0"
+    app.kubernetes.io/version: "10.6.0"
 rules:
   - apiGroups:
     - coordination.k8s.io
@@ -4976,7 +4976,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.5.0"
+    app.kubernetes.io/version: "10.6.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -4994,7 +4994,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.5.0"
+    app.kubernetes.io/version: "10.6.0"
 spec:
   selector:
     app.kubernetes.io/name: "kv-operator"
@@ -5011,7 +5011,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.5.0"
+    app.kubernetes.io/version: "10.6.0"
 spec:
   replicas: 2
   revisionHistoryLimit: 3
@@ -5045,7 +5045,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: kv-operator
-          image: kvoperator/kv-operator:10.5.0
+          image: kvoperator/kv-operator:10.6.0
           imagePullPolicy: Never
           args:
             - --health-address=0.0.0.0:8081
@@ -5054,7 +5054,7 @@ spec:
             - --leader-elect=true
             - --lease-namespace=kv-operator
             - --image-repository=kvoperator/kv-node
-            - --default-version=10.5.0
+            - --default-version=10.6.0
             - --member-address=0.0.0.0
             - --cluster-domain=cluster.local
             - --workers=32
@@ -5157,7 +5157,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.5.0"
+    app.kubernetes.io/version: "10.6.0"
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -5184,7 +5184,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.5.0"
+    app.kubernetes.io/version: "10.6.0"
 spec:
   # Otherwise no namespace could be deleted while the CRD is missing.
   failurePolicy: Ignore
@@ -5207,7 +5207,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.5.0"
+    app.kubernetes.io/version: "10.6.0"
 spec:
   policyName: kv-operator-kv-operator-clusters
   validationActions: [Deny]
@@ -5219,7 +5219,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.5.0"
+    app.kubernetes.io/version: "10.6.0"
 spec:
   policyName: kv-operator-kv-operator-namespaces
   paramRef: { selector: {}, parameterNotFoundAction: Allow }
