@@ -187,7 +187,8 @@ internal sealed class AuthGrpcService(
         logins.Passwords.HashAsync(password, offered, context.CancellationToken);
 
     /// <summary>Each new hash has a new salt. So if the user already has this password, its stored hash is proposed
-    /// again, by which every member can see that the user's open calls may go on.</summary>
+    /// again. Each member compares the proposed hash with the stored one, and keeps the user's calls open if they are
+    /// equal.</summary>
     private async Task<string> HashForChangeAsync(
         AuthUserChangePasswordRequest request, string password, ServerCallContext context)
     {

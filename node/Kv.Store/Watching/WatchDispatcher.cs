@@ -217,7 +217,14 @@ internal sealed class WatchDispatcher
     {
         (stream.Denial, stream.HadOtherWatchers) = (denial, hadOtherWatchers);
         foreach (Watcher watcher in stream.State.Watchers.Values)
+        {
+            // A client resumes a watcher from the last revision that it has seen. For a quiet watcher, that revision
+            // may have been compacted long ago, so the watcher gets the current one first.
+            if (watcher.State == WatcherState.Live && watcher.Request.StartRevision <= _revision)
+                _delivery.DeliverTo(stream, WatchNotice.Progress(watcher.Id, _revision));
             Forget(watcher);
+        }
+
         stream.State.Watchers.Clear();
         stream.Finish();
     }

@@ -119,6 +119,14 @@ public sealed class LastingRightsTests : IAsyncDisposable
         {
             await client.StandardInput.WriteAsync("watch --rev 1 a\nwatch --rev 1 --prefix u/\n");
             await Metrics.WaitForAsync(Node.Url, "etcd_debugging_mvcc_watcher_total", 2);
+            await PutAsync("u/first");
+            Assert.True(await printed.WaitForOutputAsync("u/first", TimeSpan.FromMinutes(1)), printed.Text);
+
+            // The quiet watcher must not resume from a revision that is compacted.
+            string root = await _cluster.LoginAsync("m1", "root");
+            await _cluster.PutAsync("m1", root, "z");
+            long last = (await _cluster.PutAsync("m1", root, "z")).Header.Revision;
+            await _cluster.AsRootAsync("m1", "KV/Compact", new CompactionRequest { Revision = last });
 
             await RevokeAsync("a", "b");
             Assert.True(await printed.WaitForOutputAsync(Denied, TimeSpan.FromMinutes(1)), printed.Text);

@@ -167,6 +167,12 @@ public sealed class WatchRightsTests
         }
         else
         {
+            if (hasOther)
+            {
+                WatchResponse progress = await NextAsync(call);
+                Assert.Equal((1, false, revision + 2), (progress.WatchId, progress.Canceled, progress.Header.Revision));
+            }
+
             RpcException ended = await Assert.ThrowsAsync<RpcException>(() => NextAsync(call));
             Assert.Equal((end, "etcdserver: permission denied"), ($"{ended.StatusCode}", ended.Status.Detail));
         }
