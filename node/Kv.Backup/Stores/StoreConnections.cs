@@ -10,12 +10,16 @@ using Kv.Primitives;
 namespace Kv.Backup;
 
 /// <summary>Creates HTTP clients for a store and its token service. They trust the system's roots and the CAs in a
-/// variable, which need not be roots.</summary>
+/// variable, which need not be roots. A store is not part of etcd's world, so a chain that Go would refuse is still
+/// accepted if the platform accepts it, and the platform may download an issuer that the store does not send.
+/// </summary>
 public sealed class StoreConnections
 {
+    private const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";
+
     private static readonly TimeSpan ConnectLimit = TimeSpan.FromSeconds(15);
 
-    private readonly TrustAnchors? _authorities;
+    private readonly Authorities? _authorities;
     private readonly TimeSpan _callLimit;
     private readonly string _variable;
 
@@ -43,7 +47,6 @@ public sealed class StoreConnections
     public HttpMessageHandler CreateHandler()
     {
         var handler = new SocketsHttpHandler { AllowAutoRedirect = false, ConnectTimeout = ConnectLimit };
-        handler.SslOptions.CertificateChainPolicy = ChainPolicies.TrustingSystem();
         if (_authorities is not null)
             handler.SslOptions.RemoteCertificateValidationCallback = IsTrusted;
         return new FinalErrors(handler, _variable);
@@ -53,21 +56,38 @@ public sealed class StoreConnections
     {
         if (errors != SslPolicyErrors.RemoteCertificateChainErrors || chain is null)
             return errors == SslPolicyErrors.None;
-        return certificate is X509Certificate2 leaf
-            && _authorities!.FindFault(leaf, chain, CertificateUse.Serving) is null;
+        if (certificate is not X509Certificate2 leaf || _authorities is null)
+            return false;
+        string? fault = _authorities.Anchors.FindFault(leaf, chain, CertificateUse.Serving);
+        if (fault is null || IsAcceptedByPlatform(leaf, chain, _authorities.Certificates))
+            return true;
+        throw new AuthenticationException($"the store's certificate is not trusted: {fault}"); // false would hide why
     }
 
-    private static TrustAnchors? Parse(string pem)
+    private static bool IsAcceptedByPlatform(X509Certificate2 leaf, X509Chain sent, X509Certificate2Collection roots)
+    {
+        using var chain = new X509Chain { ChainPolicy = ChainPolicies.TrustingNothing() };
+        chain.ChainPolicy.CustomTrustStore.AddRange(roots);
+        chain.ChainPolicy.ExtraStore.AddRange(sent.ChainPolicy.ExtraStore);
+        chain.ChainPolicy.ApplicationPolicy.Add(new Oid(ServerAuthentication));
+        return chain.Build(leaf);
+    }
+
+    private static Authorities? Parse(string pem)
     {
         try
         {
-            return TrustAnchors.FromPem(pem) is { Count: > 0 } anchors ? anchors : null;
+            var certificates = new X509Certificate2Collection();
+            certificates.ImportFromPem(pem);
+            return certificates.Count > 0 ? new Authorities(certificates, new TrustAnchors(certificates)) : null;
         }
         catch (CryptographicException)
         {
             return null;
         }
     }
+
+    private sealed record Authorities(X509Certificate2Collection Certificates, TrustAnchors Anchors);
 
     /// <summary>Turns a rejected certificate or a proxy's login page into an error that is not retried. The SDKs would
     /// retry the certificate error like a network error, and treat the page as a success.</summary>

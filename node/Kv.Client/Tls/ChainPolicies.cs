@@ -4,7 +4,7 @@ namespace Kv.Client.Tls;
 
 /// <summary>SslStream always lets the platform build a chain before it calls the validation callback. By default, the
 /// platform then downloads missing issuers from any URL that the other side's certificate names. Every TLS connection
-/// must therefore use one of these policies.</summary>
+/// to a member, a client or an API server must therefore use one of these policies.</summary>
 public static class ChainPolicies
 {
     /// <summary>For a connection that trusts the system's CAs, and so relies on the platform's verdict.</summary>

@@ -77,7 +77,6 @@ public sealed class SentCertificatesTests
     [InlineData("peer")]
     [InlineData("tool")]
     [InlineData("tool with a bundle")]
-    [InlineData("store")]
     public async Task A_URL_in_a_certificate_is_not_fetched(string caller)
     {
         using var named = new TcpListener(IPAddress.Loopback, port: 0);
@@ -90,7 +89,6 @@ public sealed class SentCertificatesTests
         using var http = new HttpClient(caller switch
         {
             "peer" => PeerHttp.CreateSockets(Eventually.Deadline, server.Tls.CallPeer),
-            "store" => new StoreConnections(new() { Variables = _ => null }, "UNSET").CreateHandler(),
             _ => ChannelTls.CreateOptions(caller == "tool" ? null : OldRoot.ToPem(), own: null).HttpHandler!,
         });
 
@@ -99,6 +97,38 @@ public sealed class SentCertificatesTests
         Assert.Contains("certificate", refusal.ToString());
         Assert.False(named.Pending());
     }
+
+    /// <summary>Some stores omit their intermediate CA, and backups to them must keep working.</summary>
+    [Fact]
+    public async Task A_backup_command_asks_for_an_issuer_that_its_store_does_not_send()
+    {
+        using var named = new TcpListener(IPAddress.Loopback, port: 0);
+        named.Start();
+        await using SecuredServer server = await StartAsync([Leaf.With(IssuerUrl($"http://{named.LocalEndpoint}/"))]);
+        using HttpClient http = StoreClient(OldRoot);
+
+        Task<string> request = http.GetStringAsync(server.Notes.Address);
+        (await named.AcceptTcpClientAsync().WaitAsync(Eventually.Deadline)).Dispose();
+        named.Stop();
+
+        Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => request);
+        Assert.Contains("signed by unknown authority", refusal.Message);
+    }
+
+    [Fact]
+    public async Task A_backup_command_accepts_a_CA_that_only_the_platform_understands()
+    {
+        CertificateDraft root = NewRoot.With(NameConstraints([], ["dirName:other"]) with { IsCritical = true });
+        Assert.NotNull(TrustAnchors.FromPem(root.ToPem())
+            .Verify(new PresentedChain([Leaf.Load(), Issuing.Load()], []), new(CertificateUse.Serving)).Fault);
+        await using SecuredServer server = await StartAsync([Leaf, Issuing]);
+        using HttpClient http = StoreClient(root);
+
+        Assert.Equal("welcome", await http.GetStringAsync(server.Notes.Address));
+    }
+
+    private static HttpClient StoreClient(CertificateDraft root) =>
+        new StoreConnections(new() { Variables = _ => root.ToPem() }, "CA").Create();
 
     private static string PemOf(IEnumerable<CertificateDraft> file) => string.Concat(file.Select(each => each.ToPem()));
 
