@@ -106,8 +106,8 @@ internal sealed class PathSearch(TrustAnchors anchors, PresentedChain presented,
             if (earlier.EncodedNames == candidate.EncodedNames)
                 return true;
 
-            // Go stops looking here, and can then spend all its attempts in a loop. A search that did better would
-            // accept chains that etcd refuses.
+            // If only one of the two has alternative names, Go does not look at the rest of the path, and can then
+            // spend all its attempts in a loop. A search that did better would accept chains that etcd refuses.
             if (earlier.EncodedNames is null || candidate.EncodedNames is null)
                 return false;
         }

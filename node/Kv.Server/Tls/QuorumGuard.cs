@@ -30,16 +30,17 @@ internal sealed class QuorumGuard(Func<ShownChain, TrustFiles, string?> findFaul
             own.Add(ShownChain.OfOwn(calling, CertificateUse.Calling));
 
         TrustFiles withBundle = applied with { Authorities = wanted.Authorities };
-        if (withBundle != applied && IsBundleSafe(withBundle, own))
+        if (withBundle != applied && IsBundleSafe(applied, withBundle, own))
             applied = withBundle;
 
         TrustFiles withList = applied with { Revoked = wanted.Revoked };
         return withList != applied && IsListSafe(withList, own) ? withList : applied;
     }
 
-    private bool IsBundleSafe(TrustFiles files, List<ShownChain> own)
+    private bool IsBundleSafe(TrustFiles before, TrustFiles files, List<ShownChain> own)
     {
-        string? fault = own.Select(chain => findFault(chain, files)).FirstOrDefault(each => each is not null);
+        string? fault =
+            own.Select(chain => FindFaultOfBundle(chain, before, files)).FirstOrDefault(each => each is not null);
         if (fault is null)
             return true;
 
@@ -59,6 +60,13 @@ internal sealed class QuorumGuard(Func<ShownChain, TrustFiles, string?> findFaul
             TlsLog.ListRejectsOwnCertificate(log, fault);
         _loggedList = files.Revoked;
         return false;
+    }
+
+    // The bundle is not to blame for a revocation that already applied before the bundle changed.
+    private string? FindFaultOfBundle(ShownChain chain, TrustFiles before, TrustFiles files)
+    {
+        bool wasRevoked = FindFaultOfList(chain, before) is not null;
+        return findFault(chain, wasRevoked ? files with { Revoked = null } : files);
     }
 
     // The list is not to blame for a fault that the chain also has without the list.

@@ -28,13 +28,13 @@ internal readonly record struct TrustFiles(TrustAnchors? Authorities, RevokedCer
     /// <summary>The certificates that must not be revoked, whichever path is found.</summary>
     private IEnumerable<ParsedCertificate> CheckedWithoutPath(PresentedChain presented, CertificateUse use)
     {
-        // etcd refuses a caller that sends any revoked certificate, even one that no path needs.
-        if (use == CertificateUse.Calling)
-            return presented.Sent;
+        // etcd refuses a caller that sends any revoked certificate, even one that no path needs. Without a bundle, no
+        // search follows, because the certificates are the path that the platform has found.
+        if (use != CertificateUse.Calling && Authorities is not null)
+            return [presented.Leaf];
 
-        // No search follows, because these certificates are the path that the platform has found.
-        if (Authorities is null)
-            return presented.Sent.Where(each => each == presented.Leaf || !each.IsSelfIssued);
-        return [presented.Leaf];
+        // A root's own list does not revoke it. An entry with its serial number means a certificate that got the same
+        // number, and every caller that sends the root would otherwise be locked out together with that certificate.
+        return presented.Sent.Where(each => each == presented.Leaf || !each.IsSelfIssued);
     }
 }

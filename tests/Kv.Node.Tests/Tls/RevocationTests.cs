@@ -35,6 +35,7 @@ public sealed class RevocationTests
 
         Assert.EndsWith(Revoked, Judge(ListOf("root"), [first], [Root]));
         Assert.Null(Judge(ListOf("root"), [first with { Serial = 2 }], [Root]));
+        Assert.Null(Judge(ListOf("root"), [first with { Serial = 2 }, Root], [Root]));
     }
 
     [Theory]

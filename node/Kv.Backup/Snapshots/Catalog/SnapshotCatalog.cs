@@ -80,7 +80,7 @@ public sealed class SnapshotCatalog(IObjectStore store, string folder)
         // data that the user wants, so the user must choose. The same cluster's manual snapshots are outside that
         // subfolder too, but they leave nothing to choose.
         if (clusterId is null && SubfolderOf(newest) is { } separate
-            && all.LastOrDefault(each => SubfolderOf(each) != separate && each.ClusterId != separate) is { } other)
+            && all.LastOrDefault(each => IsOfAnotherCluster(each, separate)) is { } other)
         {
             throw new CommandFailedException(
                 $"the snapshots are of unrelated clusters: {Describe(newest)}, and {Describe(other)}; "
@@ -109,6 +109,9 @@ public sealed class SnapshotCatalog(IObjectStore store, string folder)
             each => IsSnapshot(each.Key) && each.Written >= since && IsOfCluster(each.Key[folder.Length..]),
             cancellationToken);
     }
+
+    private static bool IsOfAnotherCluster(CatalogEntry entry, string clusterId) =>
+        SubfolderOf(entry) != clusterId && entry.ClusterId != clusterId;
 
     private static string? SubfolderOf(CatalogEntry entry) => SubfolderOf(entry.Path);
 
