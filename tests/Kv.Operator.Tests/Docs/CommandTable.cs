@@ -21,6 +21,9 @@ internal static class CommandTable
 
     public static IReadOnlyList<(string Begins, Verification Verification)> Lines { get; } =
     [
+        ("./install.sh --load", Verification.Test(
+            "Kv.Operator.Tests/Delivery/LaptopTests.cs",
+            "Loaded_images_run_the_cluster_of_the_README_without_a_registry")),
         .. TaskPageTable.Lines,
         ("docs/operate/plugin.md", Verification.Test(
             "Kv.Operator.Tests/RealNodes/PluginRoutineTests.cs",
@@ -34,10 +37,6 @@ internal static class CommandTable
             "Kv.Operator.Tests/Delivery/ReleaseFolderTests.cs",
             "The_folder_installs_a_production_cluster")),
         ("artifacts/release/install.sh", Verification.Not("it is ./install.sh, from another folder")),
-        ("./install.sh --load", Verification.Test(
-            "Kv.Operator.Tests/Delivery/LaptopTests.cs",
-            "Loaded_images_run_the_cluster_of_the_README_without_a_registry")),
-        ("./install.sh", OnLaptop),
         ("release/build.sh", OnLaptop),
         ("tar -xzf kubectl-kv-*.tar.gz", OnLaptop),
         ("kubectl create namespace NAMESPACE", Verification.Not("it only prepares for the pull secret")),
