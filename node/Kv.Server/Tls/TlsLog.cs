@@ -30,14 +30,14 @@ internal static partial class TlsLog
 
     [LoggerMessage(
         LogLevel.Error,
-        "the peer CA file rejects this member's own certificate; open connections between members stay, but new ones "
-            + "may fail; add the certificate's CA to the file, or replace the certificate")]
+        "the peer CA file rejects this member's own certificate; this member closes no connection for that, but its "
+            + "peers may, and new ones may fail; add the certificate's CA to the file, or replace the certificate")]
     public static partial void BundleRejectsOwnCertificate(ILogger log, string error);
 
     [LoggerMessage(
         LogLevel.Error,
-        "the peer revocation list rejects this member's own certificate; open connections between members stay, but "
-            + "new ones may fail; correct the list, or replace the certificate")]
+        "the peer revocation list rejects this member's own certificate; this member closes no connection for that, "
+            + "but its peers may, and new ones may fail; correct the list, or replace the certificate")]
     public static partial void ListRejectsOwnCertificate(ILogger log, string error);
 
     [LoggerMessage(LogLevel.Error, "failed to check the certificates of open connections; will retry")]
