@@ -23,6 +23,8 @@ internal static class ProductionGaps
             (isSpread, "a node for each member (spec.scheduling.nodeSpread: Required, which an affinity overrides)"),
             (Has("resources.limits.memory") && (Has("resources.requests.cpu") || Has("resources.limits.cpu")),
                 "a CPU request and a memory limit (spec.resources)"),
+            (!RequestsLessMemoryThanItsLimit(spec),
+                "a memory request that equals the limit (spec.resources), against evictions"),
             (Has("compaction.keepMinutes") || Has("compaction.keepRevisions"),
                 "compaction (spec.compaction), unless a client compacts"),
             (spec.IsTrue("tls.client.requireClientCertificate") && !spec.IsTrue("tls.client.allowPlainText"),
@@ -40,6 +42,14 @@ internal static class ProductionGaps
             (spec.IsTrue("deletionProtection"), "deletion protection (spec.deletionProtection)"),
         ];
         return safeguards.Where(each => !each.IsSet).Select(each => each.Safeguard);
+    }
+
+    // A limit without a request is no gap, because Kubernetes then takes the limit as the request.
+    private static bool RequestsLessMemoryThanItsLimit(JsonNode? spec)
+    {
+        decimal? request = Quantities.AmountOf(spec.Text("resources.requests.memory"));
+        decimal? limit = Quantities.AmountOf(spec.Text("resources.limits.memory"));
+        return request < limit;
     }
 
     private static bool IsBucket(JsonNode? destination) =>

@@ -1,7 +1,5 @@
 using System.Diagnostics;
-using System.Globalization;
 using System.Text.Json.Nodes;
-using System.Text.RegularExpressions;
 using Kv.Operator.ToolPods;
 using Kv.Plugin.Clusters;
 using Kv.Plugin.Kube;
@@ -11,7 +9,7 @@ namespace Kv.Plugin.Commands;
 
 /// <summary>Builds and runs a Job with <c>archive undo</c>, <c>history</c> or <c>lost-writes</c>. It has the settings
 /// of the archiver's pod, so it can reach both the archive and the cluster.</summary>
-internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, JsonNode archiver, string command)
+internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode archiver, string command)
 {
     private const string Container = "archiver";
     private const long WantedBytes = 1L << 30;
@@ -72,15 +70,16 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
         JsonNode container = ArchiverIn(archiver.At("spec"));
         if (cluster.Spec.At("archive.resources") is not null || container.At("resources.limits") is null)
             return;
-        decimal? request = AmountOf(container.Text("resources.requests.memory"));
+        decimal? request = Quantities.AmountOf(container.Text("resources.requests.memory"));
         JsonNode[] ranges = (await run.Kubectl.FindAsync("limitranges")).Items("items");
         decimal? most = ranges.SelectMany(each => each.Items("spec.limits"))
             .SelectMany(each => new[]
             {
-                AmountOf(each.Text("max.memory")), AmountOf(each.Text("maxLimitRequestRatio.memory")) * request,
+                Quantities.AmountOf(each.Text("max.memory")),
+                Quantities.AmountOf(each.Text("maxLimitRequestRatio.memory")) * request,
             })
             .Append(Math.Max(WantedBytes, _scratchBytes >> 20 << 20)).Min();
-        _memoryBytes = most <= AmountOf(container.Text("resources.limits.memory")) ? null : (long?)most;
+        _memoryBytes = most <= Quantities.AmountOf(container.Text("resources.limits.memory")) ? null : (long?)most;
     }
 
     public JsonObject Build(string[] flags)
@@ -285,18 +284,4 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
         JsonNode resources = container["resources"] ??= new JsonObject();
         (resources["requests"] ??= new JsonObject())[Ephemeral] ??= $"{_scratchBytes >> 20}Mi";
     }
-
-    /// <summary>Parses a quantity as the API server writes it. Returns null for any other text.</summary>
-    private static decimal? AmountOf(string quantity)
-    {
-        if (Quantity().Match(quantity) is not { Success: true } found)
-            return null;
-        string unit = found.Groups[2].Value;
-        int power = unit is "" ? 0 : "m kMGT".IndexOf(unit[0] == 'K' ? 'k' : unit[0], StringComparison.Ordinal) - 1;
-        return decimal.Parse(found.Groups[1].ValueSpan, CultureInfo.InvariantCulture)
-            * (decimal)Math.Pow(unit.EndsWith('i') ? 1024 : 1000, power);
-    }
-
-    [GeneratedRegex("^([0-9]{1,13})(|[mkMGT]|[KMGT]i)$")]
-    private static partial Regex Quantity();
 }

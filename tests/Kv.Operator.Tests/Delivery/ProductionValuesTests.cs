@@ -33,6 +33,8 @@ public sealed class ProductionValuesTests : IDisposable
     [InlineData("spec.replicas=2", "spec.replicas")]
     [InlineData("spec.scheduling.nodeSpread=Preferred", "nodeSpread")]
     [InlineData("spec.scheduling.affinity.nodeAffinity.any=thing", "nodeSpread")]
+    [InlineData("spec.resources.requests.memory=2Gi", "memory request")]
+    [InlineData("spec.resources.requests.memory=9.5Gi", "memory request")]
     [InlineData("spec.networkPolicy.enabled=false", "network policy")]
     [InlineData("spec.tls.client.allowPlainText=true", "client certificates")]
     [InlineData("spec.auth.enabled=false", "authentication")]
