@@ -18,6 +18,7 @@
 #   --url URL            where the files will be published; adds the plugin's krew manifest
 #
 # With --local-bases, KV_IMAGE_STORAGE can name the images that tests/tools/build-images.sh has already built.
+[ "${BASH##*/}" = bash ] || exec bash "$0" "$@" # in case the script was started with sh
 set -eo pipefail
 caller=$PWD
 source "$(dirname "$0")/common.sh"
@@ -44,6 +45,8 @@ parse_arguments() {
         shift
     done
     [[ ${build_options[0]:--} == -* ]] || fail "unexpected argument ${build_options[0]}. To name a folder, use --out."
+    [ "${#build_options[@]}" = 0 ] ||
+        echo "${build_options[0]} is not an option of this script (see --help), so it is passed to the image builder."
 }
 
 build_for() { # ARCHITECTURE...

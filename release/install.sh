@@ -16,6 +16,7 @@
 # The Helm release and its namespace are both named kv-operator. An upgrade keeps the values that you gave before.
 # Needs kubectl, and Helm 3.14 or later. Choose another cluster with KUBECONFIG or HELM_KUBECONTEXT.
 # The images are pushed with skopeo if it is installed. If skopeo is missing or its push fails, Docker pushes them.
+[ "${BASH##*/}" = bash ] || exec bash "$0" "$@" # in case the script was started with sh
 set -eo pipefail
 version=@RELEASE@ etcd_version=@ETCD_VERSION@ images=(@IMAGES@) architectures=(@ARCHITECTURES@)
 chart=kv-operator-$version.tgz
@@ -61,7 +62,9 @@ parse_arguments() {
             --insecure) insecure=yes ;;
             --overwrite) overwrites=yes ;;
             --push-only) installs=no ;;
-            -n* | --namespace* | --kube-* | --kubeconfig* | --dry-run*) fail "$1 is not supported. See --help." ;;
+            -n* | --namespace*) fail "$1 is not supported, because the operator's namespace is always kv-operator." ;;
+            --kube-* | --kubeconfig*) fail "$1 is not supported. Set KUBECONFIG or HELM_KUBECONTEXT instead." ;;
+            --dry-run*) fail "$1 is not supported, because the images would be pushed. Use 'helm template' instead." ;;
             *) helm_options+=("$1") ;;
         esac
         shift
