@@ -48,8 +48,14 @@ public sealed partial record DocCommand(string Document, string Text, int Offset
     /// <summary>The last heading above the command.</summary>
     public string Section => SectionAt(Document, Offset);
 
-    public static string SectionAt(string page, int offset) =>
-        Headings().Matches(DocPage.All.Single(each => each.Name == page).Text[..offset])[^1].Groups[1].Value;
+    public static string SectionAt(string page, int offset)
+    {
+        string before = DocPage.All.Single(each => each.Name == page).Text[..offset];
+
+        // A comment in a block of YAML or shell looks like a heading, so the blocks are left out.
+        string prose = FencedBlocks().Replace(before, "");
+        return Headings().Matches(prose)[^1].Groups[1].Value;
+    }
 
     /// <summary>A page's commands, without those of the plugin, which the page offers as an alternative.</summary>
     public static string[] On(string page) =>
@@ -101,6 +107,9 @@ public sealed partial record DocCommand(string Document, string Text, int Offset
 
     [GeneratedRegex("(?m)^#+ (.+)$")]
     private static partial Regex Headings();
+
+    [GeneratedRegex("(?ms)^```.*?^```")]
+    private static partial Regex FencedBlocks();
 
     [GeneratedRegex(@"\s+")]
     private static partial Regex WhiteSpace();

@@ -170,7 +170,7 @@ public sealed class TwoSitePageTests : IAsyncLifetime
                 --set spec.snapshots.destination.s3.bucket={{MinioBucket.Name}} \
                 --set spec.snapshots.destination.s3.endpoint={{_store.Endpoint}} \
                 --set "spec.snapshots.destination.encryption.recipients={$(age-keygen -y identity)}" \
-                --set spec.resources.requests.memory=256Mi \
+                --set spec.resources.requests.memory=2Gi,spec.resources.limits.memory=2Gi \
                 --set spec.replicas={{replicas}},spec.archive.intervalSeconds=2
             helm get values demo --output json > demo-values.json
             """);
