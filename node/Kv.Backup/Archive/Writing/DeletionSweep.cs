@@ -1,8 +1,8 @@
 namespace Kv.Backup;
 
-/// <summary>Deletes numbered files, some of which the bucket may lock, without trying each locked file. Files that
-/// were written one after another usually have the same lock, so a few refusals are taken to stand for their neighbors.
-/// A file that one sweep passes over is still listed for the next.</summary>
+/// <summary>Deletes numbered files from a bucket that may have locked some of them. Files that were written one after
+/// another usually have the same lock. So when the bucket refuses a few deletions, the sweep assumes that their
+/// neighbors are locked too, and skips them. The next sweep lists the skipped files again.</summary>
 internal static class DeletionSweep
 {
     /// <summary>Each range with a locked file costs at most two refused requests, one at each end.</summary>
