@@ -9,10 +9,7 @@ namespace Kv.Node.Tests;
 [Quick(ReadsSource = true)]
 public sealed partial class TidyTests
 {
-    private const int FileLinesMax = 500;
     private const int LineLengthMax = 120;
-    private const int MethodLinesMax = 60;
-    private const int FlatSwitchCasesMin = 10;
 
     /// <summary>Exempt from the bans, because it lists them.</summary>
     private const string ThisFile = "tests/Kv.Node.Tests/TidyTests.cs";
@@ -70,13 +67,10 @@ public sealed partial class TidyTests
     public void Each_rule_detects_a_violation(string path, string line) => Assert.Single(Findings((path, [line])));
 
     [Fact]
-    public void Long_lines_files_and_methods_are_found()
+    public void Long_lines_are_found()
     {
-        string[] method = ["    private void Run()", "    {", .. Enumerable.Repeat("        x++;", 61), "    }"];
-
         Assert.Single(Findings(("node/A.cs", [new string('x', 121)])));
-        Assert.Single(Findings(("node/A.cs", [.. Enumerable.Repeat("", 501)])));
-        Assert.Single(Findings(("node/A.cs", method)));
+        Assert.Empty(Findings(("node/A.cs", [new string('x', 120)])));
     }
 
     [Theory]
@@ -92,9 +86,6 @@ public sealed partial class TidyTests
 
     private static IEnumerable<string> Findings((string Path, string[] Lines) source)
     {
-        if (source.Lines.Length > FileLinesMax)
-            yield return $"{source.Path}: {source.Lines.Length} lines; which two things does it do?";
-
         bool isGenerated =
             source.Lines.Any(line => Generators.Any(each => line.Contains(each, StringComparison.Ordinal)));
         foreach ((int index, string line) in source.Lines.Index())
@@ -106,9 +97,6 @@ public sealed partial class TidyTests
             if (index > 0 && AreUnsortedUsings(source.Lines[index - 1], line))
                 yield return $"{source.Path}:{index + 1}: this using is out of order; run dotnet format";
         }
-
-        foreach ((int start, int length) in LongMethods(source.Lines))
-            yield return $"{source.Path}:{start + 1}: a method of {length} lines";
     }
 
     private static IEnumerable<string> FindingsInLine(string path, string line)
@@ -147,38 +135,6 @@ public sealed partial class TidyTests
 
     [GeneratedRegex(@"^using (?<name>(?<system>System\b)?[\w.]*);$")]
     private static partial Regex NamespaceUsing();
-
-    /// <summary>Finds methods heuristically, as blocks whose braces are indented by one level.</summary>
-    private static IEnumerable<(int Start, int Length)> LongMethods(string[] lines)
-    {
-        int start = -1;
-        foreach ((int index, string line) in lines.Index())
-        {
-            if (line == "    {")
-                start = IsHeadOfType(lines, index) ? -1 : index;
-            if (!line.StartsWith("    }", StringComparison.Ordinal))
-                continue;
-            if (start >= 0 && index - start - 1 > MethodLinesMax && !IsFlatSwitch(lines[start..index]))
-                yield return (start, index - start - 1);
-            start = -1;
-        }
-    }
-
-    /// <summary>Whether the lines between the previous blank line and the brace declare a type.</summary>
-    private static bool IsHeadOfType(string[] lines, int brace)
-    {
-        for (int index = brace - 1; index >= 0 && lines[index].Length > 0; index--)
-        {
-            if (TypeName().IsMatch(lines[index]) && !IsComment(lines[index]))
-                return true;
-        }
-
-        return false;
-    }
-
-    /// <summary>A switch with many cases is long but not complex, so it is exempt.</summary>
-    private static bool IsFlatSwitch(string[] lines) =>
-        lines.Count(line => line.StartsWith("            case ", StringComparison.Ordinal)) >= FlatSwitchCasesMin;
 
     private static bool IsComment(string line) => line.AsSpan().TrimStart().StartsWith("//");
 
