@@ -3,9 +3,12 @@ using System.Globalization;
 using Kv.Client;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
+using Kv.Operator.Clusters.Configuration.Times;
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Hosting;
-using Kv.Operator.Planning;
-using Kv.Operator.Snapshots;
+using Kv.Operator.Hosting.Caches;
+using Kv.Operator.Hosting.CommandLine;
+using Kv.Operator.Hosting.Controllers;
 using Kv.Telemetry;
 using Kv.Tools;
 using Microsoft.AspNetCore.Builder;
@@ -115,7 +118,7 @@ internal static class Program
         catch (Exception failure)
         {
             var logger = app.Services.GetRequiredService<ILogger>();
-            Hosting.Log.Failed(logger, failure.Message);
+            Hosting.Controllers.Log.Failed(logger, failure.Message);
             return ExitFailed;
         }
     }

@@ -1,10 +1,11 @@
 using System.Diagnostics.Metrics;
 using k8s.Models;
 using Kv.Operator.Api;
-using Kv.Operator.Archives;
-using Kv.Operator.Nodes;
-using Kv.Operator.Reporting;
-using Kv.Operator.Snapshots;
+using Kv.Operator.Backups.Archives;
+using Kv.Operator.Backups.Schedules;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters.Recording;
+using Kv.Operator.Clusters.Status;
 
 namespace Kv.Operator.Hosting;
 
@@ -142,7 +143,7 @@ internal sealed class ClusterMetrics
     private IEnumerable<DateTime?> SnapshotsOf(V1KvCluster cluster, string phase) => _snapshots(cluster)
         .Where(snapshot =>
             (SnapshotReport.IsUnconfirmed(snapshot) ? SnapshotReport.Failed : snapshot.Status?.Phase) == phase)
-        .Select(snapshot => (DateTime?)Retention.TimeOf(snapshot));
+        .Select(snapshot => (DateTime?)SnapshotReport.TimeOf(snapshot));
 
     private static double Seconds(DateTime time) => (time.ToUniversalTime() - DateTime.UnixEpoch).TotalSeconds;
 

@@ -8,19 +8,27 @@ using Kv.Kubernetes.Hosting;
 using Kv.Kubernetes.Informers;
 using Kv.Kubernetes.LeaderElection;
 using Kv.Kubernetes.Metrics;
+using Kv.Operator.Access.Certificates;
+using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
-using Kv.Operator.Archives;
+using Kv.Operator.Backups.Archives;
+using Kv.Operator.Backups.Restores;
+using Kv.Operator.Backups.Schedules;
+using Kv.Operator.Backups.Snapshots;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Deletion;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Observing.Readers;
+using Kv.Operator.Clusters.Recording;
+using Kv.Operator.Hosting.Caches;
+using Kv.Operator.Hosting.CommandLine;
+using Kv.Operator.Hosting.Controllers;
 using Kv.Operator.Members;
-using Kv.Operator.Objects;
-using Kv.Operator.Observing;
-using Kv.Operator.Pages;
-using Kv.Operator.Planning;
-using Kv.Operator.Reconciling;
-using Kv.Operator.Reporting;
-using Kv.Operator.Restores;
+using Kv.Operator.Resources.MemberPods;
 using Kv.Operator.Sites;
-using Kv.Operator.Snapshots;
-using Kv.Operator.Trust;
+using Kv.Operator.StatusPage;
 using Kv.Telemetry;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -82,7 +90,7 @@ internal static class OperatorHost
         app.UseWhen(IsOn(options.MetricsAddress), metrics => metrics.UseMetrics(app.Services.Get<RuntimeMetrics>()));
         if (options.HasStatusPage)
         {
-            StatusPage page = CreateStatusPage(app.Services, options, app.Lifetime.ApplicationStopping);
+            StatusPageEndpoints page = CreateStatusPage(app.Services, options, app.Lifetime.ApplicationStopping);
             app.UseWhen(IsOn(options.MetricsAddress), pages =>
                 pages.UsePage("/", page.ShowAsync).UsePage("/events", page.StreamEventsAsync));
         }
@@ -179,7 +187,7 @@ internal static class OperatorHost
     private static T Get<T>(this IServiceProvider services)
         where T : notnull => services.GetRequiredService<T>();
 
-    private static StatusPage CreateStatusPage(
+    private static StatusPageEndpoints CreateStatusPage(
         IServiceProvider services, OperatorOptions options, CancellationToken cancellationToken)
     {
         var runtime = services.Get<OperatorRuntime>();
@@ -188,7 +196,7 @@ internal static class OperatorHost
         var clusters = runtime.GetInformer<V1KvCluster>(followed);
         var snapshots = runtime.GetInformer<V1KvSnapshot>(followed);
         var events = new RecentEvents();
-        var page = new StatusPage(
+        var page = new StatusPageEndpoints(
             () => new PageData
             {
                 Clusters = clusters.List(),

@@ -7,9 +7,13 @@ using Kv.Kubernetes.Informers;
 using Kv.Kubernetes.Metrics;
 using Kv.Kubernetes.Reconciliation;
 using Kv.Operator.Api;
-using Kv.Operator.Archives;
-using Kv.Operator.Planning;
-using Kv.Operator.Snapshots;
+using Kv.Operator.Backups.Archives;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Hosting.Caches;
+using Kv.Operator.Hosting.CommandLine;
+using Kv.Operator.Hosting.Controllers;
+using Kv.Operator.Resources.Jobs;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -119,7 +123,7 @@ internal sealed class OperatorService(
         runtime.AddController(snapshots, how, builder => builder
             .Prefer(snapshot => !CacheShrinker.IsSettled(snapshot))
             .AddFinalizer(SnapshotNames.Finalizer, snapshots)
-            .Owns<V1Job>(_followed with { LabelSelector = SnapshotNames.JobLabel }));
+            .Owns<V1Job>(_followed with { LabelSelector = ToolJob.Label }));
 
         var schedules = services.GetRequiredService<SnapshotScheduleController>();
         how = new ControllerOptions { Name = "snapshotschedule", Informer = _followed };

@@ -1,5 +1,6 @@
 using Kv.Kubernetes.Metrics;
 using Kv.Kubernetes.Reconciliation;
+using Kv.Operator.Hosting.Controllers;
 using Kv.Telemetry;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;

@@ -6,8 +6,8 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
 using Kv.Client;
-using Kv.Operator.EarlierReleases;
-using Kv.Operator.Planning;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Members.EarlierReleases;
 using Kvoperator;
 
 namespace Kv.Operator.Members;

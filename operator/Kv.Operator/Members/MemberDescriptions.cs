@@ -1,6 +1,6 @@
 using System.Net;
 using Etcdserverpb;
-using Kv.Operator.Planning;
+using Kv.Operator.Clusters.Model;
 using Kvoperator;
 
 namespace Kv.Operator.Members;

@@ -1,6 +1,7 @@
 using Kv.Operator.Api;
-using Kv.Operator.Planning;
-using Kv.Operator.Planning.Rules;
+using Kv.Operator.Clusters.Planning.Context;
+using Kv.Operator.Clusters.Planning.Rules;
+using Kv.Operator.Sites.Sealing;
 
 namespace Kv.Operator.Sites;
 

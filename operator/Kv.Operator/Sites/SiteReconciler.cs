@@ -1,16 +1,22 @@
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Api;
-using Kv.Operator.Archives;
+using Kv.Operator.Backups.Archives;
+using Kv.Operator.Backups.Destinations;
+using Kv.Operator.Backups.Restores;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Observing.Readers;
+using Kv.Operator.Clusters.Planning.Context;
+using Kv.Operator.Clusters.Planning.Rules;
+using Kv.Operator.Clusters.Status;
 using Kv.Operator.Members;
-using Kv.Operator.Objects;
-using Kv.Operator.Observing;
-using Kv.Operator.Planning;
-using Kv.Operator.Planning.Rules;
-using Kv.Operator.Reconciling;
-using Kv.Operator.Restores;
-using Kv.Operator.Snapshots;
-using Kv.Operator.ToolPods;
+using Kv.Operator.Resources.ToolPods;
+using Kv.Operator.Sites.Promotions;
+using Kv.Operator.Sites.Sealing;
+using Kv.Operator.Sites.Standbys;
 
 namespace Kv.Operator.Sites;
 
@@ -49,7 +55,7 @@ public sealed class SiteReconciler(
             return null;
 
         var layout = new ClusterLayout(cluster, defaults);
-        view = new PlanContext(view.Desired, view.Observed with { Record = StatusRecord.Read(cluster.Status) });
+        view = new PlanContext(view.Desired, view.Observed with { Record = RecordConverter.Read(cluster.Status) });
         return SitePlan.TaskOf(cluster, view) switch
         {
             SiteTask.KeepSeal => await KeepSealAsync(cluster, view, token),
@@ -94,8 +100,8 @@ public sealed class SiteReconciler(
             : StandbyReport.Merge(known, standby?.Data, Now);
         V1Condition[] conditions =
         [
-            ConditionOf(layout, Promotions.Following, following),
-            ConditionOf(layout, Promotions.Promotable, promotable),
+            ConditionOf(layout, PromotionSteps.Following, following),
+            ConditionOf(layout, PromotionSteps.Promotable, promotable),
         ];
         await SaveAsync(layout, status, conditions, token);
         bool isSettling = following.Reason == nameof(StandbyState.Starting) || HasJustBegun(conditions[1]);
@@ -104,7 +110,7 @@ public sealed class SiteReconciler(
 
     /// <summary>Most trials take a few seconds.</summary>
     private bool HasJustBegun(V1Condition promotable) =>
-        promotable.Reason is Promotions.MemberUntried or Promotions.ArchiveUntried &&
+        promotable.Reason is PromotionSteps.MemberUntried or PromotionSteps.ArchiveUntried &&
         Now - promotable.LastTransitionTime < TimeSpan.FromMinutes(1);
 
     private static async Task<Problem?> FindRefusalAsync(Task change)
@@ -212,7 +218,7 @@ public sealed class SiteReconciler(
             client,
             layout.Cluster,
             whole => whole.Standby = status,
-            condition => condition.Type is Promotions.Following or Promotions.Promotable or Notified,
+            condition => condition.Type is PromotionSteps.Following or PromotionSteps.Promotable or Notified,
             own,
             token);
 }

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
-using Kv.Operator.ToolPods;
+using Kv.Operator.Resources.ToolPods;
 using Kv.Plugin.Clusters;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Sites;

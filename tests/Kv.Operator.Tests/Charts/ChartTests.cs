@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Kv.Operator.Hosting;
+using Kv.Operator.Hosting.CommandLine;
 using Kv.Operator.Tests.Programs;
 using Kv.Sandbox.Json;
 using Kv.Testing;

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
-using Kv.Operator.Objects;
+using Kv.Operator.Access.Credentials;
+using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Tests.Programs;
 using Kv.Sandbox.Json;
 
@@ -92,7 +93,7 @@ public sealed class NetworkTests : IDisposable
 
     /// <summary>A member pod as the operator builds it.</summary>
     private static JsonObject Member() => YamlReader.Read(File.ReadAllText(Path.Combine(
-            ChartFiles.Root, "tests", "Kv.Operator.Tests", "Objects", "golden", "small.objects.yaml")))
+            ChartFiles.Root, "tests", "Kv.Operator.Tests", "Resources", "golden", "small.objects.yaml")))
         .First(each => each.Text("kind") == "Pod");
 
     private static void MustScrape(IEnumerable<JsonObject> rendered, string name, JsonObject pod)

@@ -1,4 +1,4 @@
-using Kv.Operator.Planning;
+using Kv.Operator.Clusters.Model;
 using Kv.Testing;
 using static System.StringComparison;
 

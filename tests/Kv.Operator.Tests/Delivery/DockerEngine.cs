@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Kv.Operator.Planning;
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Tests.Programs;
 using Kv.Testing;
 

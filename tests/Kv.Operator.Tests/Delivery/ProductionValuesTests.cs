@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Kv.Operator.Hosting;
+using Kv.Operator.Hosting.CommandLine;
 using Kv.Operator.Tests.Charts;
 using Kv.Operator.Tests.Programs;
 using Kv.Plugin.Clusters;

@@ -1,4 +1,4 @@
-using Kv.Operator.Planning;
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Tests.Docs;
 using Kv.Testing;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
-using Kv.Operator.Planning;
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Sandbox;
 using Kv.Sandbox.Client;

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text.Json.Nodes;
-using Kv.Operator.Planning;
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Scenarios;
 using Kv.Sandbox.ApiServer.Storage;
@@ -111,7 +111,7 @@ public sealed class FollowTests : IAsyncLifetime
         Assert.Contains("OK\nhello\nworld\n", output, StringComparison.Ordinal);
         Assert.Equal("5", await _kubectl.RunAsync("get", "kvc/store", "-o", "jsonpath={.spec.replicas}"));
         string image = await _kubectl.RunAsync("get", "pod/store-0", "-o", "jsonpath={.spec.containers[0].image}");
-        Assert.Equal($"{Registry}/kvoperator/kv-node:{Operator.Planning.Releases.Current}", image);
+        Assert.Equal($"{Registry}/kvoperator/kv-node:{Kv.Operator.Clusters.Model.Releases.Current}", image);
     }
 
     [Fact]

@@ -2,8 +2,8 @@ using System.Text.Json.Nodes;
 using Etcdserverpb;
 using k8s.Models;
 using Kv.Operator.Api;
-using Kv.Operator.Planning;
-using Kv.Operator.Snapshots;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Tests.Scenarios;
 using Kv.Testing;
 

@@ -5,7 +5,7 @@ using Grpc.Core;
 using k8s.Models;
 using Kv.Files;
 using Kv.Operator.Api;
-using Kv.Operator.Planning;
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Tests.RealNodes;
 using Kv.Operator.Tests.Scenarios;
 using Kv.Replication;

@@ -6,8 +6,9 @@ using k8s.Models;
 using Kv.Client;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
-using Kv.Operator.Archives;
-using Kv.Operator.Objects;
+using Kv.Operator.Backups.Archives;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Resources.MemberPods;
 
 namespace Kv.Operator.Tests.Fleet;
 

@@ -3,8 +3,8 @@ using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Entities;
 using Kv.Kubernetes.Json;
-using Kv.Operator.Archives;
-using Kv.Operator.Snapshots;
+using Kv.Operator.Backups.Archives;
+using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Sandbox.Client;
 
 namespace Kv.Operator.Tests.Fleet;

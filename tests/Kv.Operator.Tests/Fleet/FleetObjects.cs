@@ -4,7 +4,8 @@ using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
-using Kv.Operator.Snapshots;
+using Kv.Operator.Backups.Destinations;
+using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Reconciling;
 

@@ -1,7 +1,7 @@
 using k8s.Models;
 using Kv.Operator.Api;
-using Kv.Operator.Archives;
-using Kv.Operator.Objects;
+using Kv.Operator.Backups.Archives;
+using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Tests.Reconciling;
 using Kv.Testing;
 

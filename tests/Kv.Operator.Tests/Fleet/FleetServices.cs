@@ -1,7 +1,7 @@
 using Etcdserverpb;
 using Grpc.Core;
 using Kv.Client;
-using Kv.Operator.Planning;
+using Kv.Operator.Clusters.Model;
 using Kvoperator;
 
 namespace Kv.Operator.Tests.Fleet;

@@ -7,7 +7,7 @@ using Kv.Kubernetes.Client;
 using Kv.Kubernetes.Configuration;
 using Kv.Kubernetes.Metrics;
 using Kv.Operator.Api;
-using Kv.Operator.Archives;
+using Kv.Operator.Backups.Archives;
 using Kv.Operator.Tests.Sandbox;
 using Kv.Sandbox.ApiServer;
 using Kv.Sandbox.Client;

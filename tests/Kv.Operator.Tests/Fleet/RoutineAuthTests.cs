@@ -1,7 +1,8 @@
 using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
-using Kv.Operator.Objects;
+using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Tests.Reconciling;
 using Kv.Testing;
 

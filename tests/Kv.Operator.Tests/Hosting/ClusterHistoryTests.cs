@@ -1,5 +1,5 @@
-using Kv.Operator.Observing;
-using Kv.Operator.Planning;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Observing.Trends;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Hosting;

@@ -1,13 +1,13 @@
 using System.Net;
 using System.Net.Sockets;
 using k8s.Models;
-using Kv.Operator.Adoption;
 using Kv.Operator.Api;
-using Kv.Operator.Hosting;
+using Kv.Operator.Clusters.Adoption;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Observing.Readers;
+using Kv.Operator.Hosting.CommandLine;
 using Kv.Operator.Members;
-using Kv.Operator.Objects;
-using Kv.Operator.Observing;
-using Kv.Operator.Planning;
 using Kv.Operator.Tests.Kubernetes;
 using Kv.Operator.Tests.Reconciling;
 using Kv.Testing;
@@ -38,7 +38,7 @@ public sealed class AdoptionRangeTests
         var options = OperatorOptions.Parse([$"--adoption-ranges={ranges}"], _ => null, out _);
         using var harness = new SnapshotHarness();
         using MemberChannels channels = TestMembers.Channels();
-        var reader = new AdoptionSourceReader(harness.Api, TestMembers.Client(channels), new ClusterAccess());
+        var reader = new AdoptionSourceReader(harness.Api, TestMembers.Client(channels), new OperatorLogin());
         var layout = new ClusterLayout(cluster, options.Defaults);
 
         Task<SourceObservation?> looking = reader.LookAsync(

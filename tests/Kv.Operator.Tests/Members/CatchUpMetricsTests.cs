@@ -1,5 +1,5 @@
+using Kv.Operator.Clusters.Observing.Trends;
 using Kv.Operator.Members;
-using Kv.Operator.Observing;
 using Kv.Operator.Tests.Programs;
 using Kv.Testing;
 using Microsoft.AspNetCore.Builder;

@@ -1,10 +1,10 @@
 using Grpc.Core;
 using k8s.Models;
-using Kv.Operator.EarlierReleases;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Observing.Readers;
 using Kv.Operator.Members;
-using Kv.Operator.Objects;
-using Kv.Operator.Observing;
-using Kv.Operator.Planning;
+using Kv.Operator.Members.EarlierReleases;
+using Kv.Operator.Resources.MemberPods;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Members;

@@ -3,8 +3,8 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Kv.Operator.Access.Certificates;
 using Kv.Operator.Members;
-using Kv.Operator.Trust;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Members;

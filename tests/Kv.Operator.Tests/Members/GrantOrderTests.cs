@@ -1,5 +1,5 @@
+using Kv.Operator.Access.Users;
 using Kv.Operator.Api;
-using Kv.Operator.Users;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Members;

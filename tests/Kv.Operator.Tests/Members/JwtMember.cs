@@ -3,8 +3,8 @@ using System.Net;
 using Etcdserverpb;
 using Grpc.Core;
 using Kv.Grpc;
+using Kv.Operator.Access.Users;
 using Kv.Operator.Members;
-using Kv.Operator.Users;
 
 namespace Kv.Operator.Tests.Members;
 

@@ -6,8 +6,8 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Etcdserverpb;
 using Grpc.Core;
+using Kv.Operator.Access.Certificates;
 using Kv.Operator.Members;
-using Kv.Operator.Trust;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Members;

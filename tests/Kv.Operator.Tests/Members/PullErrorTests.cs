@@ -1,10 +1,11 @@
 using k8s.Models;
 using Kv.Kubernetes.Json;
-using Kv.Operator.Objects;
-using Kv.Operator.Observing;
-using Kv.Operator.Planning;
-using Kv.Operator.Snapshots;
-using Kv.Operator.ToolPods;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Observing.Readers;
+using Kv.Operator.Resources.Jobs;
+using Kv.Operator.Resources.MemberPods;
+using Kv.Operator.Resources.ToolPods;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Members;

@@ -1,7 +1,7 @@
+using Kv.Operator.Access.Users;
 using Kv.Operator.Api;
-using Kv.Operator.Objects;
+using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Tests.Reconciling;
-using Kv.Operator.Users;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Members;

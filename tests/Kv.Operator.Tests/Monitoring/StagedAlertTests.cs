@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json.Nodes;
-using Kv.Operator.Planning;
+using Kv.Operator.Clusters.Model;
 using Kv.Sandbox.Client;
 using Kv.Sandbox.Json;
 using Kv.Testing;

@@ -1,7 +1,8 @@
 using System.Globalization;
 using System.Reflection;
-using Kv.Operator.Planning;
-using Kv.Operator.Planning.Rules;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Planning;
+using Kv.Operator.Clusters.Planning.Rules;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Planning;

@@ -1,4 +1,5 @@
-using Kv.Operator.Planning;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Planning.Context;
 
 namespace Kv.Operator.Tests.Planning;
 

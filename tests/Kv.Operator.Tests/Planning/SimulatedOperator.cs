@@ -1,5 +1,6 @@
-using Kv.Operator.Planning;
-using Kv.Operator.Planning.Rules;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Planning;
+using Kv.Operator.Clusters.Planning.Rules;
 
 namespace Kv.Operator.Tests.Planning;
 

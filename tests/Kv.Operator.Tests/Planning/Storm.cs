@@ -1,4 +1,4 @@
-using Kv.Operator.Planning;
+using Kv.Operator.Clusters.Model;
 
 namespace Kv.Operator.Tests.Planning;
 

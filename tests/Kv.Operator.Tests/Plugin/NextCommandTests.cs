@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Kv.Operator.Planning;
+using Kv.Operator.Clusters.Model;
 using Kv.Plugin.Clusters;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;

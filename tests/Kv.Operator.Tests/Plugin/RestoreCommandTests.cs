@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Kv.Operator.Api;
-using Kv.Operator.Tests.Pages;
 using Kv.Operator.Tests.Programs;
+using Kv.Operator.Tests.StatusPage;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Plugin;

@@ -4,10 +4,11 @@ using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
-using Kv.Operator.Snapshots;
+using Kv.Operator.Backups.Schedules;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Tests.Backups;
 using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Scenarios;
-using Kv.Operator.Tests.Snapshots;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;

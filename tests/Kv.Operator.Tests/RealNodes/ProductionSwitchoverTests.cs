@@ -9,7 +9,7 @@ using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
-using Kv.Operator.Archives;
+using Kv.Operator.Backups.Archives;
 using Kv.Operator.Members;
 using Kv.Operator.Tests.Docs;
 using Kv.Operator.Tests.Programs;

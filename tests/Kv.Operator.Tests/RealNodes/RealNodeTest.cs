@@ -3,7 +3,7 @@ using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
-using Kv.Operator.Snapshots;
+using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Tests.Scenarios;
 
 namespace Kv.Operator.Tests.RealNodes;

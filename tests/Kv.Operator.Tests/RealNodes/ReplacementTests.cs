@@ -1,7 +1,8 @@
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Api;
-using Kv.Operator.Objects;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Resources.MemberPods;
 using Kv.Operator.Tests.Scenarios;
 using Kv.Testing;
 

@@ -5,8 +5,8 @@ using Etcdserverpb;
 using Google.Protobuf;
 using k8s.Models;
 using Kv.Operator.Api;
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Members;
-using Kv.Operator.Planning;
 using Kv.Operator.Tests.Scenarios;
 using Kv.Testing;
 

@@ -1,6 +1,6 @@
 using k8s.Models;
 using Kv.Operator.Api;
-using Kv.Operator.Planning;
+using Kv.Operator.Clusters.Model;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;

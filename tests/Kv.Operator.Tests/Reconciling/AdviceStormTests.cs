@@ -1,6 +1,7 @@
 using k8s.Models;
 using Kv.Operator.Api;
-using Kv.Operator.Objects;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Resources.MemberPods;
 using Kv.Operator.Tests.Planning;
 using Kv.Testing;
 

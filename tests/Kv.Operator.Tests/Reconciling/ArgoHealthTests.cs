@@ -2,10 +2,10 @@ using System.Diagnostics;
 using System.Text.Json.Nodes;
 using k8s.Models;
 using Kv.Kubernetes.Json;
+using Kv.Operator.Access.Users;
 using Kv.Operator.Api;
-using Kv.Operator.Planning;
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Tests.Programs;
-using Kv.Operator.Users;
 using Kv.Sandbox.Json;
 
 namespace Kv.Operator.Tests.Reconciling;

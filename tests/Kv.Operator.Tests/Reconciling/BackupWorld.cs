@@ -1,10 +1,14 @@
 using System.Text;
 using k8s.Models;
+using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
-using Kv.Operator.Archives;
-using Kv.Operator.Objects;
-using Kv.Operator.Observing;
-using Kv.Operator.Snapshots;
+using Kv.Operator.Backups.Archives;
+using Kv.Operator.Backups.Destinations;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Observing.Readers;
+using Kv.Operator.Resources.MemberPods;
 using static System.StringComparison;
 
 namespace Kv.Operator.Tests.Reconciling;
@@ -53,7 +57,7 @@ internal sealed class BackupWorld : IArchiverClient, IDisposable
     public V1KvSnapshot[] Good =>
     [
         .. Site.Snapshots.Where(each => SnapshotReport.IsGood(each) && each.DeletionTimestamp() is null)
-            .OrderBy(Retention.TimeOf),
+            .OrderBy(SnapshotReport.TimeOf),
     ];
 
     private ClusterLayout Layout => new(Site.Cluster, new OperatorDefaults());

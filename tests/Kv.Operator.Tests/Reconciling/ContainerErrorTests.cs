@@ -1,4 +1,4 @@
-using Kv.Operator.Objects;
+using Kv.Operator.Resources.Pods;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;

@@ -1,7 +1,7 @@
 using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
-using Kv.Operator.Objects;
+using Kv.Operator.Resources.MemberPods;
 using Kv.Store;
 using Kv.Testing;
 

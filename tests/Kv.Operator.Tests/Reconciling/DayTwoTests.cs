@@ -1,7 +1,7 @@
 using System.Text.Json;
 using k8s.Models;
 using Kv.Operator.Api;
-using Kv.Operator.Objects;
+using Kv.Operator.Resources.Pods;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;

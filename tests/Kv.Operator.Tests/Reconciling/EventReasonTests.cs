@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
-using Kv.Operator.Planning;
-using Kv.Operator.Reporting;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Recording;
 using Kv.Operator.Tests.Plugin;
 using Kv.Testing;
 

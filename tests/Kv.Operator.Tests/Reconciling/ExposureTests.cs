@@ -1,8 +1,8 @@
 using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
-using Kv.Operator.Pages;
-using Kv.Operator.Planning;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.StatusPage;
 using Kv.Operator.Tests.Charts;
 using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Scenarios;

@@ -1,7 +1,7 @@
 using k8s.Models;
+using Kv.Operator.Access.Certificates;
 using Kv.Operator.Api;
-using Kv.Operator.Planning;
-using Kv.Operator.Trust;
+using Kv.Operator.Clusters.Model;
 
 namespace Kv.Operator.Tests.Reconciling;
 

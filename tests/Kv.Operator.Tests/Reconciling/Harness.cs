@@ -1,15 +1,18 @@
 using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Operator.Access.Certificates;
 using Kv.Operator.Api;
+using Kv.Operator.Backups.Restores;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Deletion;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Observing.Readers;
+using Kv.Operator.Clusters.Recording;
+using Kv.Operator.Clusters.Status;
 using Kv.Operator.Members;
-using Kv.Operator.Objects;
-using Kv.Operator.Observing;
-using Kv.Operator.Planning;
-using Kv.Operator.Reconciling;
-using Kv.Operator.Reporting;
-using Kv.Operator.Restores;
-using Kv.Operator.Snapshots;
-using Kv.Operator.Trust;
+using Kv.Operator.Resources.MemberPods;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;

@@ -1,6 +1,6 @@
 using k8s.Models;
 using Kv.Operator.Api;
-using Kv.Operator.Observing;
+using Kv.Operator.Clusters.Observing.Readers;
 
 namespace Kv.Operator.Tests.Reconciling;
 

@@ -2,8 +2,9 @@ using System.Text.RegularExpressions;
 using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
-using Kv.Operator.Planning;
-using Kv.Operator.Snapshots;
+using Kv.Operator.Backups.Schedules;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters.Model;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;

@@ -1,9 +1,11 @@
 using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
-using Kv.Operator.Objects;
-using Kv.Operator.Planning;
-using Kv.Operator.Sites;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Resources.MemberPods;
+using Kv.Operator.Sites.Promotions;
+using Kv.Operator.Sites.Standbys;
 using Kv.Testing;
 using static System.StringComparison;
 

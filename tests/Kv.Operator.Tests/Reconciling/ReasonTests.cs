@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
-using Kv.Operator.Planning;
-using Kv.Operator.Reporting;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Recording;
 using Kv.Operator.Tests.Plugin;
 using Kv.Plugin.Clusters;
 using Kv.Testing;

@@ -1,8 +1,8 @@
 using k8s.Models;
 using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
-using Kv.Operator.Planning;
-using Kv.Operator.Snapshots;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters.Model;
 using Kv.Testing;
 using static System.StringComparison;
 using static Kv.Operator.Api.RestorePhase;

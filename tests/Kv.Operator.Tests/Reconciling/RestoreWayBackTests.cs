@@ -2,8 +2,8 @@ using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Informers;
 using Kv.Operator.Api;
-using Kv.Operator.Hosting;
-using Kv.Operator.Planning;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Hosting.Controllers;
 using Kv.Testing;
 using static Kv.Operator.Api.RestorePhase;
 

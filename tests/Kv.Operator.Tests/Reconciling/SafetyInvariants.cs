@@ -1,11 +1,11 @@
 using k8s.Models;
+using Kv.Operator.Access.Certificates;
 using Kv.Operator.Api;
-using Kv.Operator.Archives;
-using Kv.Operator.Objects;
-using Kv.Operator.Sites;
-using Kv.Operator.Snapshots;
+using Kv.Operator.Backups.Archives;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Sites.Standbys;
 using Kv.Operator.Tests.Planning;
-using Kv.Operator.Trust;
 
 namespace Kv.Operator.Tests.Reconciling;
 
@@ -109,7 +109,7 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
     /// only an owner reference.</summary>
     private bool IsOurTool(k8s.IKubernetesObject<V1ObjectMeta> entity) =>
         entity is V1KvRestore or V1KvUser || entity.GetAnnotation(Names.User) is not null ||
-        ((entity is V1Job || entity.GetLabel(MemberTrial.Label) is not null ||
+        ((entity is V1Job || entity.GetLabel(StandbyPod.TrialLabel) is not null ||
                 (entity.GetLabel(ArchiverPod.Label) ?? entity.GetLabel(StandbyPod.Label)) is not null) &&
             entity.OwnerReferences() is [{ } owner] && (owner.Uid == ClusterUid || owner.Kind == "KvRestore"));
 

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using k8s.Models;
 using Kv.Operator.Api;
-using Kv.Operator.Planning;
+using Kv.Operator.Clusters.Model;
 
 namespace Kv.Operator.Tests.Reconciling;
 

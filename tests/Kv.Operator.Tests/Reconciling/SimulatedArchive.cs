@@ -1,6 +1,6 @@
 using k8s.Models;
 using Kv.Operator.Api;
-using Kv.Operator.Archives;
+using Kv.Operator.Backups.Archives;
 
 namespace Kv.Operator.Tests.Reconciling;
 

@@ -1,12 +1,14 @@
 using Etcdserverpb;
 using Grpc.Core;
 using k8s.Models;
+using Kv.Operator.Access.Credentials;
+using Kv.Operator.Access.Users;
 using Kv.Operator.Api;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Status;
 using Kv.Operator.Members;
-using Kv.Operator.Objects;
-using Kv.Operator.Reconciling;
-using Kv.Operator.Snapshots;
-using Kv.Operator.Users;
 using Metadata = Grpc.Core.Metadata;
 
 namespace Kv.Operator.Tests.Reconciling;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using k8s.Models;
-using Kv.Operator.Observing;
-using Kv.Operator.Planning;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Observing.Readers;
 
 namespace Kv.Operator.Tests.Reconciling;
 

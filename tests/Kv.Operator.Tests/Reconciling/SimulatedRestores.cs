@@ -2,8 +2,8 @@ using System.Globalization;
 using k8s.Models;
 using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
-using Kv.Operator.Planning;
-using Kv.Operator.Snapshots;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters.Model;
 
 namespace Kv.Operator.Tests.Reconciling;
 

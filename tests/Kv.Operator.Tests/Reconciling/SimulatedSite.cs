@@ -1,12 +1,13 @@
 using k8s.Models;
+using Kv.Operator.Access.Users;
 using Kv.Operator.Api;
-using Kv.Operator.Archives;
-using Kv.Operator.Observing;
-using Kv.Operator.Planning;
-using Kv.Operator.Reconciling;
+using Kv.Operator.Backups.Archives;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Observing.Readers;
 using Kv.Operator.Sites;
-using Kv.Operator.Snapshots;
-using Kv.Operator.Users;
+using Kv.Operator.Sites.Standbys;
 
 namespace Kv.Operator.Tests.Reconciling;
 
@@ -36,7 +37,7 @@ internal sealed class SimulatedSite(Harness world, Harness other) : IStandbyClie
     public bool IsArchiverStuck { get; set; }
 
     public IEnumerable<V1Pod> Trials =>
-        world.Api.All<V1Pod>().Where(pod => pod.GetLabel(MemberTrial.Label) is not null);
+        world.Api.All<V1Pod>().Where(pod => pod.GetLabel(StandbyPod.TrialLabel) is not null);
 
     /// <summary>The standby's pod, unless its node is down.</summary>
     public V1Pod? Pod => world.Api.All<V1Pod>().FirstOrDefault(

@@ -1,7 +1,7 @@
 using k8s.Models;
 using Kv.Operator.Api;
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Members;
-using Kv.Operator.Planning;
 using static Kv.Operator.Tests.Reconciling.SimulatedMembers;
 
 namespace Kv.Operator.Tests.Reconciling;
@@ -164,5 +164,5 @@ public sealed class SimulatedStarts(MemoryApi api, SimulatedMembers cluster)
     }
 
     private string PeerUrlOf(string member) =>
-        new Kv.Operator.Objects.ClusterLayout(api.All<V1KvCluster>().Single(), new()).PeerUrlOf(member);
+        new Kv.Operator.Clusters.Configuration.ClusterLayout(api.All<V1KvCluster>().Single(), new()).PeerUrlOf(member);
 }

@@ -1,8 +1,8 @@
 using k8s.Models;
 using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
-using Kv.Operator.Objects;
-using Kv.Operator.Planning;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Tests.Charts;
 using Kv.Operator.Tests.Programs;
 using static Kv.Operator.Tests.Charts.ValuesFiles;

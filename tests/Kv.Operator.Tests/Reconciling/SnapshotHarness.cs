@@ -7,9 +7,11 @@ using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
-using Kv.Operator.Archives;
-using Kv.Operator.Objects;
-using Kv.Operator.Snapshots;
+using Kv.Operator.Backups.Archives;
+using Kv.Operator.Backups.Schedules;
+using Kv.Operator.Backups.Snapshots;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters.Configuration;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;

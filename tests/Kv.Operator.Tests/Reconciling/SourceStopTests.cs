@@ -1,8 +1,8 @@
 using k8s.Models;
 using Kv.Operator.Api;
-using Kv.Operator.Archives;
-using Kv.Operator.Objects;
-using Kv.Operator.Planning;
+using Kv.Operator.Backups.Archives;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Model;
 using Kv.Testing;
 using static System.StringComparison;
 

@@ -1,7 +1,7 @@
 using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
-using Kv.Operator.Planning;
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Tests.Plugin;
 using Kv.Testing;
 using static System.StringComparison;

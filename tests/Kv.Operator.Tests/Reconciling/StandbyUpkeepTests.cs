@@ -1,6 +1,6 @@
 using k8s.Models;
+using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
-using Kv.Operator.Objects;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;

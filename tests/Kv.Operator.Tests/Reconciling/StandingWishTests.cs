@@ -1,7 +1,7 @@
 using k8s.Models;
-using Kv.Operator.Adoption;
 using Kv.Operator.Api;
-using Kv.Operator.Objects;
+using Kv.Operator.Clusters.Adoption;
+using Kv.Operator.Clusters.Configuration;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;

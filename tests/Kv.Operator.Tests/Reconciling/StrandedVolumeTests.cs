@@ -1,5 +1,5 @@
 using k8s.Models;
-using Kv.Operator.Planning;
+using Kv.Operator.Clusters.Model;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;

@@ -1,7 +1,7 @@
 using k8s.Models;
+using Kv.Operator.Clusters.Recording;
 using Kv.Operator.Members;
-using Kv.Operator.Objects;
-using Kv.Operator.Reporting;
+using Kv.Operator.Resources.MemberPods;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;

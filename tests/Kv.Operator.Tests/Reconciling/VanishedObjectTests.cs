@@ -1,9 +1,9 @@
 using System.Text;
 using k8s.Models;
 using Kv.Kubernetes.Json;
+using Kv.Operator.Access.Certificates;
 using Kv.Operator.Api;
-using Kv.Operator.Objects;
-using Kv.Operator.Trust;
+using Kv.Operator.Clusters.Configuration;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;

@@ -2,9 +2,9 @@ using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Informers;
 using Kv.Operator.Api;
-using Kv.Operator.Objects;
-using Kv.Operator.Reconciling;
-using Kv.Operator.Snapshots;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Deletion;
 
 namespace Kv.Operator.Tests.Reconciling;
 

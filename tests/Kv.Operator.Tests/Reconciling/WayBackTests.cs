@@ -1,7 +1,7 @@
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Api;
-using Kv.Operator.Planning;
+using Kv.Operator.Clusters.Model;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;

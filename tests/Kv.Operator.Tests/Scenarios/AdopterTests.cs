@@ -3,11 +3,11 @@ using Authpb;
 using Etcdserverpb;
 using Google.Protobuf;
 using k8s.Models;
+using Kv.Operator.Access.Certificates;
+using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
-using Kv.Operator.Objects;
 using Kv.Operator.Tests.Programs;
-using Kv.Operator.Trust;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Scenarios;

@@ -1,7 +1,7 @@
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Api;
-using Kv.Operator.Snapshots;
+using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Testing;
 using static System.StringComparison;
 

@@ -5,7 +5,7 @@ using Grpc.Core;
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Api;
-using Kv.Operator.Snapshots;
+using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Scenarios;

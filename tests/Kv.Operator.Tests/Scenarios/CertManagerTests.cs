@@ -2,9 +2,9 @@ using System.Security.Cryptography;
 using System.Text;
 using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Operator.Access.Certificates;
 using Kv.Operator.Api;
-using Kv.Operator.Planning;
-using Kv.Operator.Trust;
+using Kv.Operator.Clusters.Model;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Scenarios;

@@ -3,8 +3,8 @@ using Grpc.Core;
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
+using Kv.Operator.Access.Certificates;
 using Kv.Operator.Api;
-using Kv.Operator.Trust;
 using Kv.Testing;
 using static System.StringComparison;
 

@@ -6,9 +6,9 @@ using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Members;
-using Kv.Operator.Planning;
-using Kv.Operator.Snapshots;
 using Kv.Testing;
 using static System.StringComparison;
 

@@ -7,7 +7,7 @@ using Kv.Kubernetes.Configuration;
 using Kv.Kubernetes.Json;
 using Kv.Kubernetes.Metrics;
 using Kv.Operator.Api;
-using Kv.Operator.Snapshots;
+using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Tests.Programs;
 using Kv.Sandbox.ApiServer.Storage;
 using Kv.Sandbox.Client;

@@ -4,10 +4,10 @@ using Google.Protobuf;
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
+using Kv.Operator.Access.Certificates;
 using Kv.Operator.Api;
-using Kv.Operator.Snapshots;
+using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Tests.Programs;
-using Kv.Operator.Trust;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Scenarios;

@@ -3,9 +3,9 @@ using Google.Protobuf;
 using Grpc.Core;
 using k8s.Models;
 using Kv.Client;
+using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
-using Kv.Operator.Objects;
 using Metadata = Grpc.Core.Metadata;
 
 namespace Kv.Operator.Tests.Scenarios;

@@ -3,9 +3,9 @@ using Etcdserverpb;
 using Google.Protobuf;
 using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
-using Kv.Operator.Objects;
-using Kv.Operator.Snapshots;
+using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Testing;
 using Metadata = Grpc.Core.Metadata;
 

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Api;
-using Kv.Operator.Archives;
+using Kv.Operator.Backups.Archives;
 using Kv.Operator.Tests.RealNodes;
 using Kv.Operator.Tests.Scenarios;
 using Kv.Sandbox.Kubelet;

@@ -1,0 +1,108 @@
+using System.Net;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Kv.Client.Tls;
+
+namespace Kv.Operator.Access.Certificates;
+
+/// <summary>A certificate with its key, both in PEM.</summary>
+public sealed record IssuedCertificate(string Certificate, string Key)
+{
+    private const string ServerAuth = "1.3.6.1.5.5.7.3.1";
+    private const string ClientAuth = "1.3.6.1.5.5.7.3.2";
+
+    /// <summary>Allows for clock skew.</summary>
+    private static readonly TimeSpan Backdating = TimeSpan.FromMinutes(5);
+
+    public DateTimeOffset NotBefore => Read(certificate => certificate.NotBefore);
+
+    public DateTimeOffset NotAfter => Read(certificate => certificate.NotAfter);
+
+    /// <summary>False for a CA whose key was lost; see <see cref="AuthorityLoss"/>.</summary>
+    public bool CanSign => Key.Length > 0;
+
+    /// <summary>Whether the certificate and key are valid PEM and match each other.</summary>
+    public bool IsPair
+    {
+        get
+        {
+            try
+            {
+                using var certificate = X509Certificate2.CreateFromPem(Certificate, Key);
+                return true;
+            }
+            catch (Exception wrong) when (wrong is CryptographicException or ArgumentException)
+            {
+                return false;
+            }
+        }
+    }
+
+    /// <summary>Creates a self-signed CA.</summary>
+    public static IssuedCertificate MakeAuthority(string name, DateTimeOffset now, TimeSpan life)
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var request = new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256);
+        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(
+            certificateAuthority: true, hasPathLengthConstraint: true, pathLengthConstraint: 0, critical: true));
+        request.CertificateExtensions.Add(new X509KeyUsageExtension(
+            X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
+        request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
+        using X509Certificate2 made = request.CreateSelfSigned(now - Backdating, now + life);
+        return new IssuedCertificate(made.ExportCertificatePem(), key.ExportPkcs8PrivateKeyPem());
+    }
+
+    /// <summary>Issues a certificate for server and client authentication from this CA.</summary>
+    /// <param name="subject">The common name; null for none.</param>
+    /// <param name="names">The subject alternative names: host names and IP addresses.</param>
+    public IssuedCertificate Issue(
+        string? subject, IEnumerable<string> names, DateTimeOffset now, TimeSpan life, byte[] serial)
+    {
+        using var authority = X509Certificate2.CreateFromPem(Certificate, Key);
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var request = new CertificateRequest(
+            subject is null ? "O=kvoperator.io" : $"CN={subject}", key, HashAlgorithmName.SHA256);
+        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(false, false, 0, critical: true));
+        request.CertificateExtensions.Add(
+            new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, critical: true));
+        request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(
+            [new Oid(ServerAuth), new Oid(ClientAuth)], critical: false));
+        request.CertificateExtensions.Add(AlternativeNames(names));
+        request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(
+            authority, includeKeyIdentifier: true, includeIssuerAndSerial: false));
+        DateTimeOffset end = now + life < authority.NotAfter ? now + life : authority.NotAfter;
+        using X509Certificate2 made = request.Create(authority, now - Backdating, end, serial);
+        return new IssuedCertificate(made.ExportCertificatePem(), key.ExportPkcs8PrivateKeyPem());
+    }
+
+    /// <summary>Whether this certificate was issued by the given CA for the given names.</summary>
+    public bool IsBy(IssuedCertificate authority, IEnumerable<string> names)
+    {
+        using var own = X509Certificate2.CreateFromPem(Certificate);
+        using var issuer = X509Certificate2.CreateFromPem(authority.Certificate);
+        var options = new VerifyOptions(CertificateUse.Serving) { IgnoresDates = true };
+        ChainVerdict verdict = new TrustAnchors([issuer]).Verify(new PresentedChain([own], installed: []), options);
+        return verdict.Fault is null &&
+            names.All(name => own.MatchesHostname(name.Replace("*", "any", StringComparison.Ordinal)));
+    }
+
+    private DateTimeOffset Read(Func<X509Certificate2, DateTime> read)
+    {
+        using var certificate = X509Certificate2.CreateFromPem(Certificate);
+        return new DateTimeOffset(read(certificate).ToUniversalTime());
+    }
+
+    private static X509Extension AlternativeNames(IEnumerable<string> names)
+    {
+        var builder = new SubjectAlternativeNameBuilder();
+        foreach (string name in names)
+        {
+            if (IPAddress.TryParse(name, out IPAddress? address))
+                builder.AddIpAddress(address);
+            else
+                builder.AddDnsName(name);
+        }
+
+        return builder.Build();
+    }
+}

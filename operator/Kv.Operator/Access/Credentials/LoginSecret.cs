@@ -1,0 +1,86 @@
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Clusters.Configuration;
+
+namespace Kv.Operator.Access.Credentials;
+
+/// <summary>Where a user name and a password are kept.</summary>
+internal sealed record LoginSecret(string Name)
+{
+    private const int KeysShownMax = 10;
+
+    public string UserKey { get; private init; } = AuthSpec.DefaultUsernameKey;
+
+    public string PasswordKey { get; private init; } = AuthSpec.DefaultPasswordKey;
+
+    /// <summary>The user name from the spec; null if it is read from the Secret.</summary>
+    public string? User { get; private init; }
+
+    public bool IsGenerated { get; private init; }
+
+    /// <summary>Null if the operator uses no password.</summary>
+    public static LoginSecret? OfOperator(ClusterLayout layout) => layout.Spec.Auth is { SecretName: { } name } auth
+        ? Named(name, auth) with { User = auth.Username }
+        : Generated(layout, GeneratedLogins.OperatorSecret(layout));
+
+    /// <summary>Null if snapshot Jobs and the archiver use no password.</summary>
+    public static LoginSecret? OfJobs(ClusterLayout layout) => layout.Spec.Auth switch
+    {
+        { SnapshotSecretName: { } name } auth => Named(name, auth),
+        { SecretName: not null } => OfOperator(layout),
+        _ => Generated(layout, GeneratedLogins.SnapshotSecret(layout)),
+    };
+
+    /// <returns>Null if the Secret is missing or incomplete.</returns>
+    public (string User, string Password)? Read(V1Secret? secret) =>
+        FaultOf(secret) is null ? (User ?? Text(secret!, UserKey), Text(secret!, PasswordKey)) : null;
+
+    public string? FaultOf(V1Secret? secret)
+    {
+        string[] keys = User is null ? [UserKey, PasswordKey] : [PasswordKey];
+        string wanted = User is null ? $"the keys {UserKey} and {PasswordKey}" : $"the key {PasswordKey}";
+        if (secret is null)
+            return $"The Secret {Name} does not exist. Create it with {wanted}.";
+        if (UserSecretGuard.FaultOf(secret) is { } fault)
+            return fault;
+        string[] found = [.. (secret.Data?.Keys ?? []).Order(StringComparer.Ordinal)];
+        string[] unusable = [.. keys.Where(key => Text(secret, key) == "")];
+        if (unusable.Length == 0)
+            return null;
+        if (unusable.All(found.Contains))
+            return $"The Secret {Name} has an empty {string.Join(" and ", unusable)}.";
+        string has = found.Length == 0 ? "no keys" : string.Join(", ", found.Take(KeysShownMax));
+        string more = found.Length > KeysShownMax ? " and more" : "";
+        return $"The Secret {Name} must have {wanted}, but has {has}{more}.";
+    }
+
+    public V1EnvVar[] Variables(string ofUser, string ofPassword, bool isOptional)
+    {
+        return
+        [
+            User is null ? Variable(ofUser, UserKey) : new V1EnvVar { Name = ofUser, Value = User },
+            Variable(ofPassword, PasswordKey),
+        ];
+
+        V1EnvVar Variable(string name, string key) => new()
+        {
+            Name = name,
+            ValueFrom = new V1EnvVarSource
+            {
+                SecretKeyRef = new V1SecretKeySelector { Name = Name, Key = key, Optional = isOptional ? true : null },
+            },
+        };
+    }
+
+    private static LoginSecret Named(string name, AuthSpec auth) => new(name)
+    {
+        UserKey = auth.UsernameKey ?? AuthSpec.DefaultUsernameKey,
+        PasswordKey = auth.PasswordKey ?? AuthSpec.DefaultPasswordKey,
+    };
+
+    private static LoginSecret? Generated(ClusterLayout layout, string name) =>
+        GeneratedLogins.AreUsed(layout) ? new LoginSecret(name) { IsGenerated = true } : null;
+
+    // A Secret made from a file usually ends with a line break.
+    private static string Text(V1Secret secret, string key) => secret.Text(key).TrimEnd('\r', '\n');
+}

@@ -1,0 +1,241 @@
+using System.Collections.Concurrent;
+using Etcdserverpb;
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Access.Certificates;
+using Kv.Operator.Access.Credentials;
+using Kv.Operator.Api;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Status;
+using Kv.Operator.Members;
+using Kv.Operator.Sites.Planning;
+
+namespace Kv.Operator.Access.Users;
+
+/// <summary>Applies a cluster's <c>spec.auth.enabled</c> and its KvUsers. It sets up the operator's own users first,
+/// then the KvUsers, and turns authentication on or off last. The auth revision shows whether another client has
+/// changed users or roles.</summary>
+public sealed class AuthReconciler(
+    IKubernetesClient client,
+    ClusterReconciler clusters,
+    IMemberCalls calls,
+    ISnapshotEvents events,
+    OperatorDefaults defaults,
+    TimeProvider clock)
+{
+    private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan WhileStarting = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan WhileWaiting = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan WhileWorking = TimeSpan.FromMilliseconds(100);
+
+    private readonly ConcurrentDictionary<string, AuthMemory> _memories = new();
+    private readonly UserStatus _statuses = new(client, events, clock);
+
+    public static bool HasWork(V1KvCluster cluster, IReadOnlyList<V1KvUser> users) =>
+        cluster.Spec.Auth?.Enabled is not null || cluster.Status.Auth is not null || users.Count > 0;
+
+    public void Forget(V1KvCluster cluster) => _memories.TryRemove(cluster.Uid(), out _);
+
+    /// <param name="users">The cluster's KvUsers, without those that are being deleted.</param>
+    /// <returns>The requeue delay.</returns>
+    public async Task<TimeSpan> ReconcileAsync(
+        V1KvCluster cluster, IReadOnlyList<V1KvUser> users, CancellationToken cancellationToken)
+    {
+        var layout = new ClusterLayout(cluster, defaults);
+        KvAuthStatus status = KubernetesJson.Clone(cluster.Status.Auth ?? new KvAuthStatus());
+        if (cluster.Spec.Paused == true || layout.IsAsleep)
+        {
+            Forget(cluster); // KvUsers may change meanwhile.
+            string state = layout.IsAsleep ? "hibernated" : "paused";
+            await ReportWaitAsync(users, $"The cluster {layout.Name} is {state}.", cancellationToken);
+            return Heartbeat;
+        }
+
+        // Write status.auth before creating any user. If the last KvUser or spec.auth.enabled is removed later, the
+        // status shows that there may still be users to clean up.
+        if (cluster.Status.Auth is null || (layout.IsAuthManaged && status.Managed is null))
+        {
+            (status.Managed, status.Users) = (layout.IsAuthManaged ? true : null, users.Count);
+            await SaveAsync(cluster, status, cancellationToken);
+            return WhileWorking;
+        }
+
+        // After the operator's start, the cluster's own controller must find a member first.
+        if (RoutineWork.IsCurrent && cluster.IsSettled() && !clusters.HasLookedAt(cluster))
+            return defaults.Pace.BetweenPolls(WhileStarting);
+        if (RoutineWork.IsCurrent && await IsUnchangedAsync(layout, cancellationToken))
+            return defaults.Pace.BetweenPolls(Heartbeat);
+
+        _memories.GetValueOrDefault(layout.Uid)?.CheckedSince = null;
+        TimeSpan pause = WhileWaiting;
+        try
+        {
+            status.Message = null;
+            pause = await ApplyAsync(layout, users, status, cancellationToken);
+        }
+        catch (Exception problem) when (problem is UserProblemException or MemberCallException or ObstacleException
+            or KubernetesException { IsRefusal: true })
+        {
+            status.Message = problem.Message;
+            if (problem is not UserProblemException { Reason: UserStatus.Pending } || layout.IsStandby)
+                pause = Heartbeat / 2;
+            await ReportWaitAsync(users, problem.Message, cancellationToken);
+        }
+
+        await SaveAsync(cluster, status, cancellationToken);
+        return pause;
+    }
+
+    /// <summary>Whether the last pass has finished all work, its Secrets need not be read again yet, and no client has
+    /// changed users or roles since. A change of the spec or of a KvUser causes a pass that is not routine.</summary>
+    private async Task<bool> IsUnchangedAsync(ClusterLayout layout, CancellationToken cancellationToken)
+    {
+        if (_memories.GetValueOrDefault(layout.Uid) is not { } memory || IsRereadDue(layout, memory))
+            return false;
+        if (!layout.Cluster.IsSettled() || clusters.VoterOf(layout.Cluster) is not { } member)
+            return false;
+        if (memory.CheckedWith != (member.Trust, member.Login))
+            return false;
+        try
+        {
+            AuthStatusResponse now = await new AuthStoreClient(calls, member, cancellationToken).StatusAsync();
+            return memory.State == StateOf(layout, now);
+        }
+        catch (MemberCallException)
+        {
+            return false; // A full pass reports it.
+        }
+    }
+
+    private bool IsRereadDue(ClusterLayout layout, AuthMemory memory) => memory.CheckedSince is not { } since ||
+        clock.GetUtcNow() >= defaults.Pace.NextRead(layout.Uid, since, Heartbeat);
+
+    private static (string? Cluster, ulong Revision, bool IsEnabled) StateOf(
+        ClusterLayout layout, AuthStatusResponse auth) =>
+        ($"{layout.Cluster.Status.ClusterId} {layout.TlsState.Client}", auth.AuthRevision, auth.Enabled);
+
+    private async Task<TimeSpan> ApplyAsync(
+        ClusterLayout layout, IReadOnlyList<V1KvUser> users, KvAuthStatus status, CancellationToken cancellationToken)
+    {
+        await GeneratedLogins.CreateAsync(client, layout, cancellationToken);
+        if (layout.IsStandby)
+            return await PrepareStandbyAsync(layout, users, status, cancellationToken);
+        if (clusters.ViewOf(layout.Cluster) is { } view && PromotionRules.IsSealed(view))
+            return WhileWaiting; // Clients need their passwords as soon as the seal is lifted.
+        MemberEndpoint member = clusters.VoterOf(layout.Cluster) ?? throw new UserProblemException(
+            UserStatus.Pending, $"No member of the cluster {layout.Name} serves the operator yet.");
+        OwnUsers? own = layout.IsAuthManaged
+            ? await OwnUsers.ReadAsync(client, layout, member.Login, cancellationToken)
+            : null;
+        if (own is not null && member.Login is null)
+            return WhileWaiting; // until the other controller has read the new Secret
+
+        UserIssuer issuer = await IssuerOfAsync(layout, member.Trust?.Authorities, users, cancellationToken);
+        var store = new AuthStoreClient(calls, member, cancellationToken);
+        AuthStatusResponse before = await store.StatusAsync();
+        (string? Cluster, ulong Revision, bool IsEnabled) state = StateOf(layout, before);
+        AuthMemory memory = _memories.AddOrUpdate(
+            layout.Uid, _ => new AuthMemory(), (_, known) => known.State == state ? known : new AuthMemory());
+        memory.State = default; // so that a pass that fails is followed by a full one
+        if (own is not null && own != memory.Own)
+            await own.KeepAsync(client, layout, store, before.Enabled, cancellationToken);
+        memory.Own = own;
+
+        var pass = new UserPass(client, layout, store, memory, _statuses, clock)
+        {
+            Issuer = issuer,
+            IsEnabled = before.Enabled,
+            Reserved = ReservedIn(layout, own, member.Login),
+        };
+        bool isDone = await pass.RunAsync(users, cancellationToken);
+        memory.State = state with { Revision = before.AuthRevision + store.Changes };
+        if (!isDone)
+            return WhileWorking;
+
+        (status.Users, status.Enabled) = (users.Count, before.Enabled);
+        status.Authority = users.Count > 0 ? issuer.Authority?.Fingerprint() : null;
+        if (layout.Spec.Auth?.Enabled is not { } isOn || isOn == before.Enabled)
+        {
+            memory.CheckedSince = memory.OldestCheck(clock.GetUtcNow());
+            memory.CheckedWith = (member.Trust, member.Login);
+            return IsRereadDue(layout, memory) ? Heartbeat : defaults.Pace.BetweenPolls(Heartbeat);
+        }
+
+        await store.SwitchAsync(isOn);
+        (status.Enabled, memory.State) = (isOn, (state.Cluster, before.AuthRevision + store.Changes, isOn));
+        events.Publish(
+            layout.Cluster, isWarning: false, "SwitchAuthentication", $"Authentication is {(isOn ? "on" : "off")}.");
+        return Heartbeat;
+    }
+
+    private async Task<TimeSpan> PrepareStandbyAsync(
+        ClusterLayout layout, IReadOnlyList<V1KvUser> users, KvAuthStatus status, CancellationToken cancellationToken)
+    {
+        string? trusted = null;
+        if (layout.HasClientTls && users.Count > 0)
+        {
+            V1Secret? tls =
+                await client.GetAsync<V1Secret>(layout.ClientTlsSecret, layout.Namespace, cancellationToken);
+            trusted = tls?.Text("ca.crt") ?? throw new UserProblemException(
+                UserStatus.Pending, $"The cluster {layout.Name} has no certificate yet.");
+        }
+
+        UserIssuer issuer = await IssuerOfAsync(layout, trusted, users, cancellationToken);
+        AuthMemory memory = _memories.AddOrUpdate(
+            layout.Uid, _ => new AuthMemory(), (_, known) => known.State == default ? known : new AuthMemory());
+        var pass = new StandbyUsers(client, layout, memory, _statuses, clock)
+        {
+            Issuer = issuer,
+            Reserved = ReservedIn(layout, own: null, login: null),
+        };
+        if (!await pass.RunAsync(users, cancellationToken))
+            return WhileWorking;
+        (status.Users, status.Authority) = (users.Count, issuer.Authority?.Fingerprint());
+        return WhileStarting;
+    }
+
+    /// <param name="trusted">The CAs by which the operator recognizes the members.</param>
+    private async Task<UserIssuer> IssuerOfAsync(
+        ClusterLayout layout, string? trusted, IReadOnlyList<V1KvUser> users, CancellationToken cancellationToken)
+    {
+        // Clients without certificates must trust both CAs before the members present a new certificate.
+        if (layout.TlsState.Client.MountsBridge && layout.Tls?.Client is { RequireClientCertificate: false })
+            return new UserIssuer(null, trusted);
+        if (users.Count > 0 && layout.TlsState.Client.Step == IssuerStep.Trusting)
+            throw new UserProblemException(UserStatus.Pending, $"The cluster {layout.Name} is changing its issuer.");
+        if (users.Count == 0 || layout.Tls?.Client is not { Issuer: CertificateIssuer.Operator })
+            return new UserIssuer(null, trusted);
+        V1Secret? secret = await client.GetAsync<V1Secret>(layout.AuthoritySecret, layout.Namespace, cancellationToken);
+        if (secret?.GetAnnotation(Names.ClusterUid) != layout.Uid)
+            throw new UserProblemException(UserStatus.Pending, $"The cluster {layout.Name} has no CA at present.");
+        AuthorityState authority = CertificateManager.Read(secret);
+        return new UserIssuer(authority, authority.Bundle());
+    }
+
+    private static HashSet<string> ReservedIn(ClusterLayout layout, OwnUsers? own, MemberLogin? login) =>
+    [
+        OwnUsers.Root, "kv-operator", "kv-snapshot", "kv-operator-login", "kv-snapshot-login",
+        CommonName.OfMembers(layout).AsHostName, CommonName.OfPeers(layout).AsHostName,
+        CommonName.OfAnyUser(layout).AsHostName, .. layout.Users,
+        .. new[] { login?.User, own?.Jobs.User }.OfType<string>(),
+    ];
+
+    /// <summary>Users that are ready stay so, because their credentials work as before.</summary>
+    private async Task ReportWaitAsync(IReadOnlyList<V1KvUser> users, string why, CancellationToken cancellationToken)
+    {
+        const int ReportedMax = 50;
+        foreach (V1KvUser user in users.Where(each => each.Status.ObservedGeneration != each.Generation() ||
+            (each.Status.Phase == UserStatus.Pending && each.Status.Message != why)).Take(ReportedMax))
+        {
+            await UserSecret.EmptyCopyAsync(client, user, cancellationToken);
+            await _statuses.WriteAsync(user, UserStatus.Pending, why, add: null, cancellationToken);
+        }
+    }
+
+    private Task SaveAsync(V1KvCluster cluster, KvAuthStatus status, CancellationToken cancellationToken) =>
+        StatusWriter.SaveAsync(client, cluster, whole => whole.Auth = status, _ => false, [], cancellationToken);
+}

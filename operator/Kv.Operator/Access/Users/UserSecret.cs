@@ -1,0 +1,258 @@
+using System.Globalization;
+using System.Text;
+using System.Text.RegularExpressions;
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Entities;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Access.Certificates;
+using Kv.Operator.Access.Credentials;
+using Kv.Operator.Api;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Configuration.Times;
+using Kv.Operator.Clusters.Model;
+
+namespace Kv.Operator.Access.Users;
+
+/// <summary>Writes and renews the Secret of a KvUser. It holds the only copy of the password, so it is written before
+/// the etcd user.</summary>
+internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout layout, V1KvUser user)
+{
+    private const string Password = "password";
+    private const string Certificate = "tls.crt";
+    private const string PrivateKey = "tls.key";
+    private const string IssuedAt = "kvoperator.io/issued-at";
+
+    /// <summary>Annotation with the data key that holds the password, so that the password survives a rename of that
+    /// key in spec.secret.keys.</summary>
+    private const string PasswordKey = "kvoperator.io/password-key";
+
+    /// <summary>Annotation with the namespace in which the operator wrote the Secret. It distinguishes a backup tool's
+    /// copy from a Secret that was written here for a KvUser of another namespace.</summary>
+    private const string WrittenIn = "kvoperator.io/written-in";
+
+    private static readonly string[] UsualKeys =
+        ["endpoints", "hosts", "username", Password, "ca.crt", Certificate, PrivateKey];
+
+    private bool _hadPassword;
+
+    /// <summary>Whether the Secret could get a certificate with the user's name.</summary>
+    public bool MayNameUser => NeedsCertificate && user.Spec.Login != UserLoginKind.Password;
+
+    private static string[] Requests { get; } = [Names.RenewCertificate, Names.RenewPassword];
+
+    private bool NeedsCertificate => layout.Tls?.Client is { RequireClientCertificate: true };
+
+    /// <summary>By default, a password stays when the cluster begins to require certificates, because clients use it.
+    /// </summary>
+    private bool HasPassword =>
+        user.Spec.Login is { } login ? login == UserLoginKind.Password : !NeedsCertificate || _hadPassword;
+
+    /// <summary>Changes with the user's spec, and with each request for a renewal.</summary>
+    public static string WishOf(V1KvUser user) =>
+        $"{user.Generation()} {string.Join(' ', Requests.Select(request => user.GetAnnotation(request)))}";
+
+    public static string NameOf(V1KvUser user) => user.Spec.Secret.Name ?? user.Name();
+
+    public static string NamespaceOf(V1KvUser user) => user.Spec.Secret.NamespaceName ?? user.Namespace() ?? "";
+
+    public static bool BelongsTo(V1Secret secret, V1KvUser user) => secret.GetAnnotation(Names.User) == IdOf(user);
+
+    /// <summary>Clears a Secret that a backup tool copied from another namespace. The copy has the original cluster's
+    /// address and credentials, so this must not wait until the new cluster is available.</summary>
+    public static async Task EmptyCopyAsync(
+        IKubernetesClient client, V1KvUser user, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (NamespaceOf(user) == user.Namespace())
+                await ReadAsync(client, user, cancellationToken);
+        }
+        catch (KubernetesException refused) when (refused.IsRefusal)
+        {
+            // The KvUser reports this once its cluster serves.
+        }
+    }
+
+    /// <returns>The password, if any; whether it is new; whether the Secret had one before; and when the credentials
+    /// were made.</returns>
+    /// <exception cref="UserProblemException">The Secret cannot be written as the spec asks.</exception>
+    public async Task<(string? Password, bool IsRenewed, bool HadPassword, DateTimeOffset IssuedAt)> KeepAsync(
+        UserIssuer issuer, DateTimeOffset now, CancellationToken cancellationToken)
+    {
+        CheckSpec();
+        await CheckNamespaceAsync(cancellationToken);
+        V1Secret? found = await ReadAsync(client, user, cancellationToken);
+        if (found is null && IsReserved())
+        {
+            throw new UserProblemException(
+                "InvalidSpec",
+                $"The Secret name {NameOf(user)} is reserved for the cluster {layout.Name}. " +
+                "Create the KvUser with another spec.secret.name.");
+        }
+
+        if (found is not null && !BelongsTo(found, user))
+        {
+            throw new UserProblemException(
+                "SecretExists",
+                $"The Secret {NameOf(user)} already exists and does not belong to this KvUser. " +
+                "Delete it, or create the KvUser with another spec.secret.name.");
+        }
+
+        _hadPassword = found?.GetAnnotation(PasswordKey) is not null;
+        bool isDated = DateTimeOffset.TryParse(
+            found?.GetAnnotation(IssuedAt), CultureInfo.InvariantCulture, out DateTimeOffset issuedAt);
+        bool isDue = !isDated || now - issuedAt >= DurationText.Parse(user.Spec.RenewAfter);
+        bool IsDue(string request) =>
+            isDue || (user.GetAnnotation(request) is { } asked && asked != found!.GetAnnotation(request));
+        string before = found.Text(found?.GetAnnotation(PasswordKey) ?? KeyOf(Password));
+        string? password = !HasPassword ? null
+            : IsDue(Names.RenewPassword) || before.Length == 0 ? GeneratedLogins.NewPassword()
+            : before;
+        var held = new IssuedCertificate(found.Text(KeyOf(Certificate)), found.Text(KeyOf(PrivateKey)));
+        IssuedCertificate? certificate = NeedsCertificate
+            ? issuer.Keep(IsDue(Names.RenewCertificate) ? null : held, HasPassword ? null : EtcdUser.NameOf(user), now)
+            : null;
+        if (HasPassword ? password != before : certificate != held)
+            issuedAt = DateTimeOffset.FromUnixTimeSeconds(now.ToUnixTimeSeconds());
+
+        V1Secret wanted = Build(found, DataOf(password, certificate, issuer.Bundle), issuedAt);
+        if (found is null)
+            await client.CreateAsync(wanted, cancellationToken);
+        else if (KubernetesJson.Serialize(found) != KubernetesJson.Serialize(wanted))
+            await client.PatchAsync(found, wanted, cancellationToken);
+        return (password, password != before, _hadPassword, issuedAt);
+    }
+
+    private static string IdOf(V1KvUser user) => $"{user.Namespace()}/{user.Name()}";
+
+    /// <summary>Reads the Secret. A copy from another namespace is taken over, and loses the original's credentials.
+    /// </summary>
+    private static Task<V1Secret?> ReadAsync(
+        IKubernetesClient client, V1KvUser user, CancellationToken cancellationToken) =>
+        client.ModifyAsync<V1Secret>(
+            NameOf(user), NamespaceOf(user), secret => TryTakeCopy(secret, user), cancellationToken);
+
+    private static bool TryTakeCopy(V1Secret secret, V1KvUser user)
+    {
+        bool isCopy = secret.GetAnnotation(WrittenIn) is { } home
+            ? home != secret.Namespace()
+            : secret.GetLabel(Names.VeleroRestore) is not null;
+        if (!isCopy || BelongsTo(secret, user) || secret.GetAnnotation(Names.User)?.Split('/')[^1] != user.Name())
+            return false;
+        secret.Data = null;
+        secret.SetAnnotation(Names.User, IdOf(user));
+        return true;
+    }
+
+    private bool IsReserved()
+    {
+        string[] names =
+        [
+            .. GeneratedLogins.Secrets(layout), layout.AuthoritySecret, layout.ClientTlsSecret, layout.PeerTlsSecret,
+            layout.UserTlsSecret, .. layout.Users.Select(layout.TlsSecretOf), layout.IdentitySecret,
+            layout.BridgeSecretOf(TlsPort.Client), layout.BridgeSecretOf(TlsPort.Peer),
+        ];
+        return NamespaceOf(user) == layout.Namespace && names.Contains(NameOf(user));
+    }
+
+    private string KeyOf(string usual) =>
+        user.Spec.Secret.Keys is { } keys && keys.TryGetValue(usual, out string? other) ? other : usual;
+
+    private Dictionary<string, byte[]> DataOf(string? password, IssuedCertificate? certificate, string? bundle)
+    {
+        string host = $"{layout.ClientService}.{layout.Namespace}.svc:{ClusterLayout.ClientPort}";
+        string?[] values =
+        [
+            $"{layout.ClientScheme}://{host}", host, EtcdUser.NameOf(user), password, bundle,
+            certificate?.Certificate, certificate?.Key,
+        ];
+        return UsualKeys.Select(KeyOf).Zip(values).Where(entry => entry.Second is not null)
+            .OrderBy(entry => entry.First, StringComparer.Ordinal)
+            .ToDictionary(entry => entry.First, entry => Encoding.UTF8.GetBytes(entry.Second!));
+    }
+
+    /// <summary>Keeps the labels and annotations that other tools have added.</summary>
+    private V1Secret Build(V1Secret? found, Dictionary<string, byte[]> data, DateTimeOffset issuedAt)
+    {
+        V1Secret secret = found is not null ? KubernetesJson.Clone(found) : new V1Secret
+        {
+            Metadata = new V1ObjectMeta
+            {
+                Name = NameOf(user),
+                NamespaceProperty = NamespaceOf(user),
+                Labels = new Dictionary<string, string> { [Names.ManagedBy] = Names.FieldManager },
+            },
+            Type = "Opaque",
+        };
+        if (found?.Data is not { } held || held.Count != data.Count ||
+            data.Any(entry => !held.TryGetValue(entry.Key, out byte[]? bytes) || !bytes.SequenceEqual(entry.Value)))
+        {
+            secret.Data = data;
+        }
+
+        secret.SetAnnotation(Names.User, IdOf(user));
+        secret.SetAnnotation(WrittenIn, NamespaceOf(user));
+        secret.SetAnnotation(IssuedAt, issuedAt.UtcDateTime.ToString("s", CultureInfo.InvariantCulture) + "Z");
+        foreach (string request in Requests.Where(each => user.GetAnnotation(each) is not null))
+            secret.SetAnnotation(request, user.GetAnnotation(request));
+        if (HasPassword)
+            secret.SetAnnotation(PasswordKey, KeyOf(Password));
+        else
+            secret.Metadata.Annotations!.Remove(PasswordKey);
+        if (NamespaceOf(user) == user.Namespace() && !secret.IsOwnedBy(user))
+            secret.Metadata.OwnerReferences = [user.MakeOwnerReference()];
+        return secret;
+    }
+
+    private void CheckSpec()
+    {
+        IDictionary<string, string> keys = user.Spec.Secret.Keys ?? new Dictionary<string, string>();
+        string? fault = null;
+        if (keys.Keys.Except(UsualKeys).FirstOrDefault() is { } unknown)
+            fault = $"spec.secret.keys renames '{unknown}', which is none of {string.Join(", ", UsualKeys)}.";
+        else if (keys.Values.FirstOrDefault(name => !ValidKey().IsMatch(name)) is { } invalid)
+            fault = $"'{invalid}' in spec.secret.keys cannot be the key of a Secret.";
+        else if (UsualKeys.CountBy(KeyOf).FirstOrDefault(each => each.Value > 1).Key is { } twice)
+            fault = $"spec.secret.keys gives two keys the name {twice}.";
+        else if (!HasPassword && !NeedsCertificate)
+            fault = "A login with a certificate needs spec.tls.client.requireClientCertificate in the cluster.";
+        if (fault is not null)
+            throw new UserProblemException("InvalidSpec", fault);
+    }
+
+    // The cluster must list the target namespace, and that namespace must accept Secrets from the cluster's. Otherwise
+    // the owner of any cluster could create Secrets in every namespace.
+    private async Task CheckNamespaceAsync(CancellationToken cancellationToken)
+    {
+        string target = NamespaceOf(user);
+        if (target == layout.Namespace)
+            return;
+        if (layout.Spec.Auth?.SecretNamespaces?.Contains(target) != true)
+        {
+            throw new UserProblemException(
+                "NotAllowed", $"spec.auth.secretNamespaces of the cluster {layout.Name} does not list {target}.");
+        }
+
+        V1Namespace? space = await client.GetAsync<V1Namespace>(target, cancellationToken: cancellationToken);
+        string[] sources = space?.GetAnnotation(Names.SecretsFrom)?.Split(',', StringSplitOptions.TrimEntries) ?? [];
+        if (!sources.Contains(layout.Namespace))
+        {
+            throw new UserProblemException(
+                "NotAllowed",
+                $"The namespace {target} must exist and accept the Secret: " +
+                $"kubectl annotate namespace {target} {Names.SecretsFrom}={layout.Namespace} --field-manager=kv-admin");
+        }
+
+        // An owner reference cannot cross namespaces, so a finalizer deletes the Secret.
+        if (!user.HasFinalizer(Names.UserFinalizer))
+        {
+            V1KvUser changed = KubernetesJson.Clone(user);
+            changed.Metadata.Finalizers = [.. user.Metadata.Finalizers ?? [], Names.UserFinalizer];
+            user.Metadata = (await client.PatchAsync(user, changed, cancellationToken)).Metadata;
+        }
+    }
+
+    [GeneratedRegex(Patterns.SecretKey)]
+    private static partial Regex ValidKey();
+}

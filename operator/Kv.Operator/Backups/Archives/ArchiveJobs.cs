@@ -1,0 +1,134 @@
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Access.Credentials;
+using Kv.Operator.Api;
+using Kv.Operator.Backups.Destinations;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Configuration.Times;
+using Kv.Operator.Clusters.Status;
+using Kv.Operator.Resources;
+using Kv.Operator.Resources.Jobs;
+using Kv.Operator.Resources.MemberPods;
+using Kv.Operator.Resources.Pods;
+
+namespace Kv.Operator.Backups.Archives;
+
+/// <summary>Runs the trial restore, a Job that replays an archive in scratch space. Its result counts only
+/// for the destination, the recipients and the Secrets with which it ran.</summary>
+internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
+{
+    public const string ConditionType = "ArchiveVerified";
+
+    private static readonly TimeSpan LeastDeadline = TimeSpan.FromHours(12);
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromHours(1);
+
+    private readonly FolderJobs _jobs = new(client, clock);
+
+    /// <param name="status">Updated with the result of the trial restore.</param>
+    /// <param name="mayRun">Whether the archive is up to date, and Jobs may be started.</param>
+    public async Task<FolderStep> VerifyAsync(
+        ClusterLayout layout, KvArchiveStatus status, ArchiveKeys keys, bool mayRun, CancellationToken token)
+    {
+        if (DurationText.Parse(layout.Spec.Archive!.VerifyEvery) is not { } every)
+            return new FolderStep(null);
+        V1Condition? known = StatusWriter.ConditionOf(layout.Cluster, ConditionType);
+        string settings = ShortHash.Of(string.Join('\n', [keys.Target.Hash, .. keys.Secret.Held ?? ["none"]]));
+        if (settings != status.TrialSettings)
+        {
+            await CancelAsync(layout, status, token);
+            const string Text = "No trial restore has run with the present destination, recipients and Secrets.";
+            known = known is null ? null : Report(layout, "Unknown", "SettingsChanged", Text).Condition;
+            status.TrialSettings = settings;
+        }
+
+        if (keys.IsMismatch)
+            return Report(layout, "False", "IdentityMismatch", keys.Secret.Mismatch);
+        if (keys.Target.Recipients.Count > 0 && keys.Secret.Held is null)
+        {
+            return Report(layout, "Unknown", "IdentityMissing", "The archive is encrypted. Create the Secret " +
+                $"{keys.Secret.Secret} with the private key in its key {RestoreSource.IdentityKey}.");
+        }
+
+        DateTime now = clock.GetUtcNow().UtcDateTime;
+        bool isDue = known?.Status switch
+        {
+            "True" => !(now - status.VerifiedAt < every) || status.VerifiedTimeline != status.Timeline,
+            "False" => !(now - status.TriedAt < new[] { every, RetryAfter }.Min()),
+            _ => true,
+        };
+        return isDue && mayRun ? await RunAsync(layout, status, known, token) : new FolderStep(known);
+    }
+
+    private async Task<FolderStep> RunAsync(
+        ClusterLayout layout, KvArchiveStatus status, V1Condition? known, CancellationToken cancellationToken)
+    {
+        DateTime now = clock.GetUtcNow().UtcDateTime;
+
+        // The Job's name depends on the recovery number. A trial that spans a recovery would compare two different
+        // histories, so its result must never be read.
+        string attempt =
+            $"{status.TriedAt:s} {status.Timeline} {status.TrialSettings} {layout.Cluster.Status.LastRecovery?.Number}";
+        string wait = $"--wait={120 + (2 * layout.Spec.Archive!.IntervalSeconds)}s";
+        V1Job job =
+            Build(layout, attempt, ["verify", wait, .. ArchiverPod.ClusterFlags(layout)]);
+        SnapshotJob.AddLogin(job.Spec.Template.Spec!, layout);
+        FolderOutcome outcome = await _jobs.RunAsync(ArchiverPod.FolderOf(layout), job, cancellationToken);
+        status.TrialJob = outcome is { Failure: null, Output: null } ? job.Name() : null;
+        if (outcome.Failure is var (reason, cause))
+        {
+            status.TriedAt = now;
+            string text = $"The trial restore failed: {cause}";
+            return Report(layout, "False", reason, text) with { Finished = outcome.Job };
+        }
+
+        if (JobResult.Parse<Moment>(outcome.Output) is not { } reached)
+        {
+            string doing = outcome.Delay is { } why ? $"The trial restore waits: {why}" : "A trial restore runs.";
+            FolderStep waiting = known is { Status: not "Unknown" }
+                ? new(known)
+                : Report(layout, "Unknown", "Checking", doing);
+            return waiting with { Recheck = outcome.Recheck };
+        }
+
+        (status.TriedAt, status.VerifiedAt, status.VerifiedTimeline) = (now, now, reached.Timeline);
+        string result = $"A trial restore had the cluster's hash at revision {reached.Revision}.";
+        return Report(layout, "True", "HashMatches", result) with { Finished = outcome.Job };
+    }
+
+    /// <param name="attempt">Distinguishes this Job from earlier Jobs with the same settings.</param>
+    private static V1Job Build(ClusterLayout layout, string attempt, string[] command)
+    {
+        BackupFolder folder = ArchiverPod.FolderOf(layout);
+        string hash = ShortHash.Of(string.Join(
+            '\n', [attempt, KubernetesJson.Serialize(folder.Destination), folder.ServiceAccountName, .. command]));
+        V1Job job = folder.Job(
+            $"verify-{hash}"[..12],
+            [
+                "archive", .. command, $"--from={SnapshotStorage.ArchiveUrlOf(layout, folder.Destination)}",
+                $"--scratch={SnapshotJob.ScratchFolder}",
+            ]);
+        JobDeadline.SetForData(job, layout.Cluster, LeastDeadline);
+        ToolJob.KeepNode(job);
+        job.Spec.Template.Spec!.Containers![0].Env!.Add(
+            StoreAccess.FromSecret("AGE_IDENTITY", layout.ArchiveIdentitySecret, RestoreSource.IdentityKey));
+        return job;
+    }
+
+    private async Task CancelAsync(ClusterLayout layout, KvArchiveStatus status, CancellationToken cancellationToken)
+    {
+        if (status.TrialJob is not { } name)
+            return;
+        var withPods = new V1DeleteOptions { PropagationPolicy = "Background" };
+        await client.DeleteAsync<V1Job>(name, layout.Namespace, withPods, cancellationToken);
+        status.TrialJob = null;
+    }
+
+    private FolderStep Report(ClusterLayout layout, string truth, string reason, string text) => new(
+        StatusWriter.Condition(
+            layout.Cluster, ConditionType, new Verdict(truth, reason, text), clock.GetUtcNow().UtcDateTime));
+
+    /// <summary>The result of <c>archive verify</c>.</summary>
+    private sealed record Moment(int Timeline, long Revision);
+}

@@ -1,0 +1,100 @@
+using System.Globalization;
+using k8s.Models;
+using Kv.Kubernetes.Entities;
+using Kv.Operator.Api;
+using Kv.Operator.Backups.Destinations;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Configuration.Times;
+using Kv.Operator.Resources.Jobs;
+using Kv.Operator.Resources.ToolPods;
+
+namespace Kv.Operator.Backups.Archives;
+
+/// <summary>Builds the pod that archives a cluster's log. The archiver discovers the members itself, so a membership
+/// change does not restart it.</summary>
+public static class ArchiverPod
+{
+    /// <summary>Pod label whose value is the name of the cluster.</summary>
+    public const string Label = "kvoperator.io/archiver";
+
+    public const string Container = "archiver";
+
+    /// <summary>95 years.</summary>
+    private static readonly TimeSpan Longest = TimeSpan.FromMinutes(50_000_000);
+
+    private static readonly string[] PaceFlags = ["--interval", "--keep-for", "--base-interval", "--held-log-bytes"];
+
+    /// <summary>The cluster must have an ID and an archive.</summary>
+    public static V1Pod Build(ClusterLayout layout)
+    {
+        layout = layout.Working;
+        V1PodTemplateSpec template = FolderOf(layout).LongLivedPod(LabelOf(layout), Container, Arguments(layout));
+        SnapshotJob.AddLogin(template.Spec, layout);
+        template.Spec.TerminationGracePeriodSeconds = 15; // for the last write
+        template.Spec.Containers[0].Resources = layout.Spec.Archive?.Resources ?? DefaultResources(layout);
+
+        V1Pod pod = ToolPod.Of(layout, template);
+        pod.Metadata.GenerateName = $"{layout.Name}-archiver-";
+        return pod;
+    }
+
+    internal static ToolLabel LabelOf(ClusterLayout layout) => new(Label, layout.Name);
+
+    /// <summary>The flag that names the keys for which the pod encrypts; null if it writes plain files.</summary>
+    internal static string? RecipientsOf(V1Pod pod) =>
+        FlagsOf(pod).FirstOrDefault(flag => flag.StartsWith("--recipient=", StringComparison.Ordinal));
+
+    /// <summary>Whether the pod is known to write the archive that the spec names.</summary>
+    internal static bool HasDestinationOf(V1Pod pod, ClusterLayout layout)
+    {
+        static bool Matters(string flag) => !PaceFlags.Contains(flag.Split('=')[0]);
+        return FlagsOf(pod).Where(Matters).SequenceEqual(FlagsOf(Build(layout)).Where(Matters));
+    }
+
+    internal static BackupFolder FolderOf(ClusterLayout layout) =>
+        new(layout, layout.ArchiveDestination!) { ServiceAccountName = layout.Spec.Archive!.ServiceAccountName };
+
+    /// <summary>The flags that name the running cluster.</summary>
+    internal static string[] ClusterFlags(ClusterLayout layout) =>
+    [
+        $"--endpoints={layout.ClientScheme}://{layout.ClientService}.{layout.Namespace}.svc." +
+            $"{layout.Defaults.ClusterDomain}:{ClusterLayout.ClientPort}",
+        $"--cluster-id={layout.Cluster.Status?.ClusterId}",
+    ];
+
+    private static IList<string> FlagsOf(V1Pod pod) => pod.Spec.Containers.First(each => each.Name == Container).Args;
+
+    private static string[] Arguments(ClusterLayout layout)
+    {
+        ArchiveSpec spec = layout.Spec.Archive!;
+        TimeSpan? keepFor = layout.Spec.Paused == true ? Longest : DurationText.Parse(spec.KeepFor);
+        static string Minutes(TimeSpan? span) => string.Create(
+            CultureInfo.InvariantCulture, $"{Math.Min(span?.TotalMinutes ?? 0, Longest.TotalMinutes)}m");
+        return
+        [
+            "archive", "run",
+            .. ClusterFlags(layout),
+            $"--to={SnapshotStorage.ArchiveUrlOf(layout, layout.ArchiveDestination!)}",
+            $"--owner={layout.ArchiveOwner}",
+            $"--interval={spec.IntervalSeconds}s",
+            $"--keep-for={Minutes(keepFor)}",
+            $"--base-interval={Minutes(DurationText.Parse(spec.BaseEvery))}",
+            $"--held-log-bytes={new ExactQuantity(spec.HeldLogSize).RoundUp()}",
+            $"--listen={layout.ListenAddress}:{ClusterLayout.MetricsPort}",
+            $"--scratch={SnapshotJob.ScratchFolder}",
+
+            // Exiting restarts the container, which is the only way to load a changed Secret into its environment.
+            "--exit-after-failing=5m",
+            .. SnapshotJob.EncodingFlags(layout.ArchiveDestination!),
+        ];
+    }
+
+    // The defaults follow the members' resources: if a ResourceQuota requires a CPU limit, the members have one too.
+    private static V1ResourceRequirements DefaultResources(ClusterLayout layout)
+    {
+        V1ResourceRequirements resources = JobResources.DefaultsFor(layout.Spec.Resources)[0];
+        (resources.Limits ??= new Dictionary<string, ResourceQuantity>())["memory"] = "256Mi";
+        return resources;
+    }
+}

@@ -1,0 +1,22 @@
+namespace Kv.Operator.Backups.Archives;
+
+/// <summary>An archiver's report that retention frees no log. Every moment can still be restored, so ArchiveReady
+/// stays true, and only its reason changes.</summary>
+/// <param name="Cause">Hold, LongLock or DamagedBase. It is a string, because a later archiver may know more causes.
+/// </param>
+/// <param name="File">The URL of a file that is in the way.</param>
+/// <param name="LockedUntil">Null unless the file has a lock whose end the bucket reveals.</param>
+public sealed record RetentionStall(string? Cause, string? File, DateTime? LockedUntil = null)
+{
+    /// <summary>The reason of the condition, and of the event.</summary>
+    public const string Reason = "RetentionStalled";
+
+    public string Describe() => "Retention makes no progress, so the archive grows. " + (Cause, LockedUntil) switch
+    {
+        ("Hold", _) => $"The bucket has a hold on {File}. Lift the hold once it is no longer needed.",
+        ("LongLock", { } until) => $"The bucket locks {File} until {until:u}. Check the bucket's retention period.",
+        ("LongLock", null) => $"The bucket still locks {File}. Check the bucket's retention period and its holds.",
+        ("DamagedBase", _) => $"The base {File} is damaged, so the files before it are kept. Check the storage.",
+        _ => "Read the log of the archiver's pod.",
+    };
+}

@@ -1,0 +1,59 @@
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Resources.Jobs;
+using Kv.Operator.Resources.ToolPods;
+
+namespace Kv.Operator.Backups.Destinations;
+
+/// <summary>A cluster's folder in a destination from the cluster's spec. Jobs on this folder are owned by the
+/// KvCluster.</summary>
+internal sealed record BackupFolder(ClusterLayout Layout, SnapshotDestination Destination)
+{
+    private const int TtlSeconds = 300;
+
+    /// <summary>This limit is short, because a new cluster's first scheduled snapshot waits for a listing.</summary>
+    private static readonly TimeSpan RunMax = TimeSpan.FromMinutes(3);
+
+    /// <summary>Null to use the service account of the cluster's snapshot Jobs.</summary>
+    public string? ServiceAccountName { get; init; }
+
+    /// <summary>The URL of the folder with the cluster's snapshots.</summary>
+    public string Url => Storage.Url;
+
+    private SnapshotStorage Storage => SnapshotStorage.OfFolder(Layout, Destination);
+
+    public string JobName(string what) => SnapshotNames.JobOf(Layout.Cluster, what);
+
+    /// <summary>Runs a subcommand of <c>snapshot</c> on the folder.</summary>
+    public V1Job SnapshotCommand(string what, params string[] command) =>
+        Job(what, ["snapshot", command[0], $"--in={Url}", .. command[1..]]);
+
+    /// <summary>Runs any command that uses the destination, once.</summary>
+    /// <param name="what">The end of the Job's name.</param>
+    public V1Job Job(string what, string[] arguments)
+    {
+        V1Job job = ToolJob.Build(Layout, Layout.Cluster, JobName(what), ServiceAccountName);
+        JobDeadline.Set(job, JobDeadline.ShortStartMax, RunMax);
+        job.Spec.TtlSecondsAfterFinished = TtlSeconds;
+        AddCommand(job.Spec.Template, arguments);
+        return job;
+    }
+
+    /// <summary>Runs any command that uses the destination, until the pod is deleted.</summary>
+    public V1PodTemplateSpec LongLivedPod(ToolLabel label, string container, string[] arguments)
+    {
+        V1PodTemplateSpec template = ToolPod.Template(Layout, label, ServiceAccountName);
+        AddCommand(template, arguments);
+        ToolPod.MakeLongLived(template, container);
+        return template;
+    }
+
+    private void AddCommand(V1PodTemplateSpec template, string[] arguments)
+    {
+        Storage.AddTo(template);
+        template.Spec.Containers[0].Args =
+            [.. arguments, $"--message-file={ToolPod.MessageFile}", .. Storage.Access.Flags()];
+    }
+}

@@ -1,0 +1,236 @@
+using System.Text.RegularExpressions;
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Operator.Api;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Configuration.Times;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Resources.Pods;
+
+namespace Kv.Operator.Backups.Destinations;
+
+/// <summary>Checks a snapshot's prerequisites and explains how to fix a missing one. Every such problem may be
+/// temporary.</summary>
+public sealed class SnapshotPrerequisites(IKubernetesClient client)
+{
+    private static readonly string[] TlsKeys = ["ca.crt", "tls.crt", "tls.key"];
+
+    /// <returns>Null if all prerequisites are met.</returns>
+    public async Task<Problem?> FindAsync(
+        V1KvSnapshot snapshot, V1KvCluster? cluster, ClusterLayout layout, CancellationToken cancellationToken)
+    {
+        if (ProblemOf(snapshot.Spec) is { } problem)
+            return new Problem("InvalidSpec", problem);
+        string subject = $"The KvCluster {snapshot.Spec.Cluster}";
+        if (cluster is null)
+            return new Problem("ClusterMissing", $"{subject} does not exist in this namespace.");
+        if (cluster.DeletionTimestamp() is not null)
+            return new Problem("ClusterMissing", $"{subject} is being deleted.");
+        if (await FindForbiddenAsync(snapshot, layout, cancellationToken) is { } forbidden)
+            return new Problem("DestinationNotAllowed", forbidden);
+        if (snapshot.Spec.CopyOf is not null)
+            return await FindForCopyAsync(snapshot, layout, cancellationToken);
+        if (AllowedDestinations.RecipientsFor(layout.Spec, snapshot.Spec.Destination) is { } required &&
+            snapshot.Spec.Destination.Encryption?.Recipients.All(required.Contains) != true)
+        {
+            return new Problem("DestinationNotAllowed", NeedsEncryption(snapshot));
+        }
+
+        if (layout.IsAsleep)
+            return new Problem("ClusterNotReady", $"{subject} is hibernated.");
+        bool hasFormed = cluster.Status?.ClusterId is not null && SnapshotJob.ReadyMembers(cluster).Count > 0;
+        if (!hasFormed)
+            return new Problem("ClusterNotReady", $"{subject} has no ready member yet.");
+
+        // The Job's login is set only after the seal, and its reads would slow the member that clients wait for.
+        if (layout.AwaitsSecondMember)
+            return new Problem("ClusterNotReady", $"{subject} is being promoted.");
+
+        if (SnapshotJob.TlsSecretOf(layout) is { } tls &&
+            await MissingAsync(layout.Namespace, tls, MissingTlsKeys, cancellationToken) is { } noTls)
+        {
+            return noTls;
+        }
+
+        return await FindAtDestinationAsync(snapshot, cancellationToken);
+    }
+
+    /// <summary>Checks what a Job needs that reads the destination and does not contact the cluster.</summary>
+    /// <param name="reader">The spec of a cluster that restores the snapshot.</param>
+    public async Task<Problem?> FindForReadingAsync(
+        V1KvSnapshot snapshot, KvClusterSpec? reader, CancellationToken cancellationToken)
+    {
+        if (ProblemOf(snapshot.Spec) is { } problem)
+            return new Problem("InvalidSpec", problem);
+        if (!await MayContactAsync(snapshot, cancellationToken))
+            return new Problem("DestinationNotAllowed", NotAllowed(snapshot));
+        snapshot = await BucketCredentials.RenewAsync(client, snapshot, reader, cancellationToken);
+        return await FindInAsync(snapshot.Namespace(), snapshot.Spec.Destination, cancellationToken);
+    }
+
+    /// <summary>Checks what a Job in a cluster's own folder needs.</summary>
+    internal async Task<Problem?> FindAsync(
+        BackupFolder folder, CancellationToken cancellationToken) =>
+        ProblemOf(folder.Destination) is { } problem
+            ? new Problem("InvalidSpec", problem)
+            : await FindInAsync(folder.Layout.Namespace, folder.Destination, cancellationToken);
+
+    /// <returns>Why no Job may delete the snapshot's file; null if one may.</returns>
+    public async Task<string?> FindReasonToKeepAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken) =>
+        await MayContactAsync(snapshot, cancellationToken)
+            ? null
+            : $"the KvCluster {snapshot.Spec.Cluster} does not allow that destination";
+
+    /// <summary>Checks only that the destination's claim or Secret exists.</summary>
+    public Task<Problem?> FindAtDestinationAsync(
+        V1KvSnapshot snapshot, CancellationToken cancellationToken) =>
+        FindAtAsync(snapshot.Namespace(), snapshot.Spec.Destination, cancellationToken);
+
+    private async Task<Problem?> FindInAsync(
+        string? space, SnapshotDestination destination, CancellationToken cancellationToken) =>
+        await FindMemberVolumeAsync(space, destination, cancellationToken) is { } forbidden
+            ? new Problem("DestinationNotAllowed", forbidden)
+            : await FindAtAsync(space, destination, cancellationToken);
+
+    private async Task<Problem?> FindAtAsync(
+        string? space, SnapshotDestination destination, CancellationToken cancellationToken)
+    {
+        var site = StoreAccess.Of(destination);
+        if (site.Claim is { } claim)
+        {
+            V1PersistentVolumeClaim? found =
+                await client.GetAsync<V1PersistentVolumeClaim>(claim, space, cancellationToken);
+            return found is null || found.DeletionTimestamp() is not null
+                ? new Problem("ClaimMissing", $"The PersistentVolumeClaim {claim} does not exist or is being deleted.")
+                : null;
+        }
+
+        return site.Secret is { } secret
+            ? await MissingAsync(space, secret, site.MissingKeys, cancellationToken)
+            : null;
+    }
+
+    private async Task<Problem?> FindForCopyAsync(
+        V1KvSnapshot copy, ClusterLayout layout, CancellationToken cancellationToken)
+    {
+        string name = copy.Spec.CopyOf!;
+        V1KvSnapshot? source = await client.GetAsync<V1KvSnapshot>(name, copy.Namespace(), cancellationToken);
+        if (source is null || source.Spec.Cluster != copy.Spec.Cluster)
+            return new Problem("SourceMissing", $"The cluster {copy.Spec.Cluster} has no KvSnapshot {name} to copy.");
+        if (!SnapshotReport.IsGood(source))
+            return new Problem("SourceMissing", $"The KvSnapshot {name} cannot be copied until it is Done.");
+        if (AllowedDestinations.RecipientsFor(layout.Spec, copy.Spec.Destination) is not null &&
+            !SnapshotStorage.Of(source).Ending.EndsWith(".age", StringComparison.Ordinal))
+        {
+            return new Problem("DestinationNotAllowed", NeedsEncryption(copy));
+        }
+
+        return await FindForReadingAsync(source, reader: null, cancellationToken) ??
+            await FindAtDestinationAsync(copy, cancellationToken);
+    }
+
+    private static string NeedsEncryption(V1KvSnapshot snapshot) =>
+        $"The KvCluster {snapshot.Spec.Cluster} encrypts its snapshots in " +
+        $"{AllowedDestinations.Describe(snapshot.Spec.Destination)}. Use the same encryption.recipients, or add a " +
+        "destination without encryption to spec.allowedSnapshotDestinations.";
+
+    private static IReadOnlyList<string> MissingTlsKeys(V1Secret secret) =>
+        [.. TlsKeys.Where(key => secret.Data?.ContainsKey(key) != true)];
+
+    /// <summary>Repeats the schema's validation, because an older API server may not enforce all of its rules.
+    /// </summary>
+    private static string? ProblemOf(KvSnapshotSpec spec)
+    {
+        if (ProblemOf(spec.Destination) is { } problem)
+            return problem;
+        if (spec.CopyOf is not null && spec.Destination is not { Compression: null, Encryption: null })
+            return "A copy has the same bytes as its original, so it cannot set compression or encryption.";
+        return spec.Deadline is not null && DurationText.Parse(spec.Deadline) is null
+            ? $"spec.deadline is '{spec.Deadline}', but must be a duration such as 90m or 2h."
+            : null;
+    }
+
+    private static string? ProblemOf(SnapshotDestination destination)
+    {
+        object?[] stores = [destination.PersistentVolumeClaim, destination.S3, destination.Gcs, destination.Azure];
+        if (stores.Count(each => each is not null) != 1)
+            return "Set exactly one of spec.destination.persistentVolumeClaim and spec.destination.s3, gcs or azure.";
+        return Regex.IsMatch(AllowedDestinations.FolderOf(destination), Patterns.MisleadingPath)
+            ? $"The path or prefix in spec.destination {Patterns.MisleadingPathText}."
+            : null;
+    }
+
+    private static string NotAllowed(V1KvSnapshot snapshot) =>
+        $"The KvCluster {snapshot.Spec.Cluster} does not allow snapshots to " +
+        $"{AllowedDestinations.Describe(snapshot.Spec.Destination)}. Add it to spec.allowedSnapshotDestinations.";
+
+    /// <summary>Whether a Job may use the bucket of an existing file. Every request carries credentials, which the
+    /// creator of a KvSnapshot may not be allowed to read, so a KvCluster must vouch for the bucket.</summary>
+    private async Task<bool> MayContactAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken)
+    {
+        SnapshotDestination destination = snapshot.Spec.Destination;
+        if (StoreAccess.Of(destination).Root is null)
+            return true;
+        V1KvCluster? own =
+            await client.GetAsync<V1KvCluster>(snapshot.Spec.Cluster, snapshot.Namespace(), cancellationToken);
+        bool wasAllowed = snapshot.Status is { StartedAt: not null, Restored: not true };
+        if (wasAllowed && own?.Spec.AllowedSnapshotDestinations is null)
+            return true;
+        if (own is not null &&
+            await IsAllowedAsync(destination, new ClusterLayout(own, new OperatorDefaults()), cancellationToken))
+        {
+            return true;
+        }
+
+        // After a disaster, the successor may have another name, and may name only the KvSnapshot.
+        return (await client.ListAsync<V1KvCluster>(snapshot.Namespace(), cancellationToken: cancellationToken))
+            .Any(each => (own is null && AllowedDestinations.Contain(each.Spec, destination)) ||
+                (each.Status?.ClusterId is null && each.Spec.Bootstrap?.FromSnapshot?.Name == snapshot.Name()));
+    }
+
+    private async Task<bool> IsAllowedAsync(
+        SnapshotDestination destination, ClusterLayout layout, CancellationToken cancellationToken) =>
+        AllowedDestinations.Contain(layout.Spec, destination) ||
+        await IsInUseAsync(destination, layout, cancellationToken);
+
+    private async Task<string?> FindForbiddenAsync(
+        V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken) =>
+        await IsAllowedAsync(snapshot.Spec.Destination, layout, cancellationToken)
+            ? await FindMemberVolumeAsync(snapshot.Namespace(), snapshot.Spec.Destination, cancellationToken)
+            : NotAllowed(snapshot);
+
+    /// <summary>Scripts from before spec.allowedSnapshotDestinations keep their bucket until the list is set.</summary>
+    private async Task<bool> IsInUseAsync(
+        SnapshotDestination destination, ClusterLayout layout, CancellationToken cancellationToken) =>
+        layout.Spec.AllowedSnapshotDestinations is null &&
+        (await client.ListAsync<V1KvSnapshot>(layout.Namespace, cancellationToken: cancellationToken))
+            .Any(each => AllowedDestinations.IsProvenBy(each, layout, destination));
+
+    private async Task<string?> FindMemberVolumeAsync(
+        string? space, SnapshotDestination destination, CancellationToken cancellationToken)
+    {
+        if (destination.PersistentVolumeClaim?.ClaimName is not { } name)
+            return null;
+        V1PersistentVolumeClaim? claim =
+            await client.GetAsync<V1PersistentVolumeClaim>(name, space, cancellationToken);
+        return claim?.GetLabel(Names.Member) is { } member
+            ? $"The claim {name} is the data volume of the member {member}. Use a separate claim for snapshots."
+            : null;
+    }
+
+    private async Task<Problem?> MissingAsync(
+        string? space,
+        string name,
+        Func<V1Secret, IReadOnlyList<string>> missingIn,
+        CancellationToken cancellationToken)
+    {
+        V1Secret? secret = await client.GetAsync<V1Secret>(name, space, cancellationToken);
+        if (secret is null)
+            return new Problem("SecretMissing", $"The Secret {name} does not exist in this namespace.");
+        IReadOnlyList<string> missing = missingIn(secret);
+        return missing.Count == 0
+            ? null
+            : new Problem("SecretIncomplete", $"The Secret {name} is missing {string.Join(", ", missing)}.");
+    }
+}

@@ -1,0 +1,151 @@
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Planning.Rules;
+using Kv.Operator.Clusters.Status;
+using Kv.Operator.Sites.Planning;
+using Kv.Operator.Sites.Sealing;
+
+namespace Kv.Operator.Backups.Restores;
+
+/// <summary>The steps of a KvRestore that promotes a standby. Its data is prepared already, so only a switchover's
+/// trials precede the plan. It leaves AwaitingConfirmation in one write of its status, which either commits it
+/// (Switching) or shows the key of its seal. The planner begins only a committed promotion.</summary>
+internal static class PromotionSteps
+{
+    public const string Following = nameof(Following);
+    public const string Promotable = nameof(Promotable);
+    public const string LoginMissing = nameof(LoginMissing);
+    public const string MemberUntried = nameof(MemberUntried);
+    public const string ArchiveUntried = nameof(ArchiveUntried);
+
+    public const string TrialsBegin = "The site is tried again for the switchover. The source does not change yet.";
+
+    private const string NotReady = "The standby is not ready for a switchover.";
+
+    /// <summary>How long a switchover waits for its trials. An autoscaler may have to add a node.</summary>
+    private static readonly TimeSpan TrialsMax = TimeSpan.FromMinutes(5);
+
+    public static string? WhyRefused(RestoreContext context)
+    {
+        V1KvCluster cluster = context.Layout.Cluster;
+        if (context.View is not { HasFormed: false, Observed.Record.Recovery: null } || !context.Layout.IsStandby)
+            return "The cluster is not a standby, or its promotion has begun already.";
+        if (cluster.Status.Standby is not { Revision: not null } standby || StandbyRules.VolumeOf(context.View) is null)
+            return $"The standby has no data yet. {MessageOf(context, Following)}";
+
+        // Only the promotion itself can add the operator's login to the data. All else can be corrected afterwards.
+        if (StatusWriter.ConditionOf(cluster, Promotable) is { Reason: LoginMissing } lack)
+            return $"The operator could not manage the promoted cluster. {lack.Message}";
+        if (context.From.Standby!.Mode != PromotionMode.Switchover)
+            return context.From.Standby.Mode is null ? "spec.from.standby.mode is not set." : null;
+        if (!Holds(context, Following))
+            return $"{NotReady} {MessageOf(context, Following)}";
+        if (!Holds(context, Promotable) && !MayAwaitTrials(context))
+            return $"{NotReady} {MessageOf(context, Promotable)}";
+        if (standby.SourceRelease is null)
+            return "A source before release 10.4.0 cannot be sealed. Upgrade it first.";
+        return context.Restore.Spec.NewRevision is null
+            ? null
+            : "A switchover keeps the revision. Remove spec.newRevision.";
+    }
+
+    /// <summary>Nodes and buckets change, so a switchover relies only on trials that have run for it. They run again
+    /// once the cluster's status names its KvRestore.</summary>
+    /// <returns>Null if the promotion may get its plan.</returns>
+    public static RestoreStep? AwaitTrials(RestoreContext context)
+    {
+        if (context.From.Standby!.Mode != PromotionMode.Switchover)
+            return null;
+        if (context.Layout.Cluster.Status.Standby?.RestoreUid != context.Restore.Uid())
+            return new RestoreStep(RestorePhase.Preparing, TrialsBegin);
+        return Holds(context, Promotable)
+            ? null
+            : new RestoreStep(RestorePhase.Preparing, MessageOf(context, Promotable));
+    }
+
+    public static RestoreStep Plan(RestoreContext context, string member)
+    {
+        KvStandbyStatus standby = context.Layout.Cluster.Status.Standby!;
+        KvRestoreBasis basis = RestoreAdmission.BasisOf(context, member, standby.Revision, standby.AsOf);
+        string needs = MessageOf(context, Promotable);
+        if (SealRequest.IdOf(context.Restore) is { } seal)
+        {
+            basis.NewRevision = null;
+            RestoreStep step = RestorePlans.Offer(
+                context,
+                $"The cluster {standby.SourceId} will stop all changes. The standby takes over once it matches that " +
+                $"seal, with all revisions, leases and users. {DescribeStart(context.Layout)} {needs}",
+                revision: null,
+                basis);
+            long expiry = (context.View.Now + RestoreChecks.PlanLife).ToUnixTimeSeconds();
+            step.Plan!.SealRequest = new SealRequest(standby.SourceId!, seal, expiry).ToString();
+            return step;
+        }
+
+        string risk = context.From.Standby!.Mode == PromotionMode.Drill
+            ? "This is a drill, which leaves the source alone. This cluster stops following it for good, so use a " +
+                "second standby. Keep the source's clients away from it."
+            : "Later writes that it has not replayed will be lost, even acknowledged ones, and their locks can be " +
+                "granted again. The source stops only once it reads the mark in its archive, so keep clients away " +
+                "from it. " +
+                (Holds(context, Following) ? "It may still be running: prefer a switchover." : "");
+        return RestorePlans.Offer(
+            context,
+            $"The standby has the cluster {standby.SourceId} at least up to revision {standby.Revision}" +
+            $"{(standby.AsOf is { } time ? $", as of {time:u}" : "")}. {risk.TrimEnd()} " +
+            $"{MessageOf(context, Following)} {needs}",
+            standby.Revision,
+            basis);
+    }
+
+    /// <summary>The next step of a promotion whose plan is confirmed and still valid.</summary>
+    public static RestoreStep Commit(RestoreContext context) => AwaitedBeforeCommit(context) is { } awaited
+        ? new RestoreStep(RestorePhase.AwaitingConfirmation, $"The plan is confirmed. {awaited}")
+        : new RestoreStep(RestorePhase.Switching, "The standby is being promoted. That cannot be called off.");
+
+    /// <summary>A switchover is done only when clients can write.</summary>
+    /// <returns>Null if the recovery's end is the KvRestore's too.</returns>
+    public static RestoreStep? AwaitWrites(RestoreContext context)
+    {
+        bool takesWrites = context.View.LeaderAnswer is not null && !PromotionRules.IsSealed(context.View);
+        if (SealRequest.IdOf(context.Restore) is null || takesWrites)
+            return null;
+        string step = context.Layout.Cluster.Status.Message ?? "";
+        return new RestoreStep(RestorePhase.Switching, $"The promoted cluster takes no writes yet. {step}");
+    }
+
+    private static string? AwaitedBeforeCommit(RestoreContext context)
+    {
+        if (SealRequest.IdOf(context.Restore) is not { } seal)
+            return null;
+        if (context.Layout.Cluster.Status.Standby?.Seal != seal)
+        {
+            return $"Waiting for the source's seal, which it sets for the annotation {Names.Seal}=" +
+                $"{context.Restore.Status.Plan!.SealRequest}. {MessageOf(context, Following)}";
+        }
+
+        // Users may have changed since the plan. Under the seal, they no longer can.
+        return Holds(context, Promotable) ? null : $"{NotReady} {MessageOf(context, Promotable)}";
+    }
+
+    private static bool MayAwaitTrials(RestoreContext context)
+    {
+        TimeSpan? age = context.View.Now.UtcDateTime - context.Restore.Status.StartedAt;
+        string? reason = StatusWriter.ConditionOf(context.Layout.Cluster, Promotable)?.Reason;
+        return reason is MemberUntried or ArchiveUntried && (age is null || age < TrialsMax);
+    }
+
+    private static string DescribeStart(ClusterLayout layout)
+    {
+        string start = layout.Spec.Replicas > 1 ? "It takes writes once a second member votes. " : "";
+        return $"{start}Clients must then move to it. Their leases wait {layout.LeaseWaitSeconds} s for them " +
+            "(spec.standby.leaseWaitSeconds).";
+    }
+
+    private static bool Holds(RestoreContext context, string type) =>
+        StatusWriter.ConditionOf(context.Layout.Cluster, type)?.Status == "True";
+
+    private static string MessageOf(RestoreContext context, string type) =>
+        StatusWriter.ConditionOf(context.Layout.Cluster, type)?.Message ?? "";
+}

@@ -1,0 +1,101 @@
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Observing.Readers;
+using Kv.Operator.Clusters.Planning.Context;
+using Kv.Operator.Clusters.Planning.Rules;
+
+namespace Kv.Operator.Backups.Restores;
+
+/// <summary>Decides whether a new KvRestore may be prepared. A refusal is final, so that a restore never happens later
+/// by itself. A cluster has one restore at a time, and so at most one prepared volume.</summary>
+internal static class RestoreAdmission
+{
+    public const string IsCopy =
+        "This KvRestore was applied again or restored from a backup, so it does nothing. To restore, create a new " +
+        "one, and set spec.confirm only when it has a plan.";
+
+    private static readonly TimeSpan PendingMax = TimeSpan.FromMinutes(10);
+
+    /// <summary>How long to wait for the deletion of an earlier restore's volume, which may count against the storage
+    /// quota. The wait is limited, because a volume on a dead node may never be deleted.</summary>
+    private static readonly TimeSpan CleanupMax = TimeSpan.FromMinutes(1);
+
+    /// <param name="earlier">The cluster's unfinished KvRestores that are ahead of this one.</param>
+    /// <returns>Null if the restore may be prepared.</returns>
+    public static RestoreStep? Check(RestoreContext context, IEnumerable<V1KvRestore> earlier)
+    {
+        if (WhyRefused(context) is { } refusal)
+            return RestoreStep.Refuse(refusal);
+        TimeSpan age = (context.View.Now - RecordConverter.ToTime(context.Restore.Status.StartedAt)) ?? TimeSpan.Zero;
+        string? awaited = Awaited(context, earlier, age);
+        return age.Duration() >= PendingMax
+            ? new RestoreStep(RestorePhase.Expired, $"It has waited too long for {awaited ?? "the operator"}.")
+            : awaited is null ? null : new RestoreStep(RestorePhase.Pending, $"Waiting for {awaited}.");
+    }
+
+    public static KvRestoreBasis BasisOf(
+        RestoreContext context, string? member, long? restored = null, DateTime? takenAt = null)
+    {
+        long? named = context.Restore.Spec.NewRevision;
+        long safe = RestoreRevision.SafeFor(context, restored, takenAt);
+        ClusterRecord record = context.View.Observed.Record;
+        return new KvRestoreBasis
+        {
+            ClusterId = context.Layout.Cluster.Status.ClusterId,
+            Recovery = context.View.NextRecoveryNumber,
+            QuorumLostSince = context.View.HasLostQuorum ? record.QuorumLostSince?.UtcDateTime : null,
+            Member = member,
+            NewRevision = named ?? safe,
+            SafeRevision = named < safe ? safe : null,
+            BucketAsOf = context.From.BucketAsOf,
+        };
+    }
+
+    private static string? WhyRefused(RestoreContext context)
+    {
+        (V1KvRestore restore, PlanContext view) = (context.Restore, context.View);
+        if (restore.GetLabel(Names.VeleroRestore) is not null ||
+            (RestoreReader.RequestOf(restore) is not null &&
+                restore.GetAnnotation(Names.ClusterUid) != context.Layout.Uid))
+        {
+            return IsCopy;
+        }
+
+        if (view.Desired.Seal is not null)
+            return RestoreChecks.IsSealed;
+        if (context.From.Standby is not null)
+            return PromotionSteps.WhyRefused(context);
+        if (view is { HasFormed: false, Observed.Record.Recovery: null } && context.From.OldVolumes is null)
+            return "The cluster has not formed. To start it from a backup, set spec.bootstrap.fromSnapshot.";
+        if (view.Quorum.Holds && RestoreReader.NeedsQuorumLoss(restore))
+            return "The cluster has quorum and needs no recovery.";
+        return view.Others.Any() && view.Quorum.Holds
+            ? "etcd members belong to the cluster, and would go on serving the old data. Finish the adoption first."
+            : null;
+    }
+
+    private static string? Awaited(RestoreContext context, IEnumerable<V1KvRestore> earlier, TimeSpan age)
+    {
+        (V1KvRestore restore, PlanContext view) = (context.Restore, context.View);
+        if (view.Desired.IsPaused)
+            return "spec.paused of the cluster to be false";
+        if (view.Desired.Problem is not null)
+            return "the cluster's spec to be valid";
+
+        // A switchover that only waits for its cluster to take writes must not block that cluster's rescue.
+        bool IsInTheWay(V1KvRestore other) => other.Uid() != view.Observed.Record.LastRecovery?.RestoreUid &&
+            (other.Status.Phase != RestorePhase.Switching || !RestoreChecks.IsReplaceable(view));
+        if (earlier.FirstOrDefault(IsInTheWay) is { } first)
+        {
+            bool isUnconfirmed = first is { Status.Plan: not null, Spec.Confirm: null };
+            return $"the KvRestore {first.Name()} to end or be deleted" + (isUnconfirmed
+                ? $". Its plan is not confirmed. If it is not wanted, run kubectl delete kvr {first.Name()}"
+                : "");
+        }
+
+        return age < CleanupMax && view.Observed.Volumes.Any(each => each is { IsOurs: true, PreparedFor: not null })
+            ? "the volume of an earlier KvRestore to be deleted"
+            : RestoreChecks.Awaited(view, RestoreReader.SourceOf(restore), RestoreReader.NeedsQuorumLoss(restore));
+    }
+}

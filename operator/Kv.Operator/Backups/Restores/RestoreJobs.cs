@@ -1,0 +1,133 @@
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Operator.Backups.Archives;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Status;
+using Kv.Operator.Resources;
+using Kv.Operator.Resources.Jobs;
+using Kv.Operator.Resources.MemberPods;
+using Kv.Operator.Resources.ToolPods;
+
+namespace Kv.Operator.Backups.Restores;
+
+/// <summary>Runs the Jobs of a KvRestore, each on the volume of a member that is not running. A Job has the service
+/// account and the labels of the Job that wrote the backup, so members never need access to the backup.</summary>
+internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
+{
+    /// <summary>Job label whose value is the UID of the KvRestore.</summary>
+    private const string Label = "kvoperator.io/restore";
+
+    private const int TtlSeconds = 86_400;
+
+    private static readonly TimeSpan LeastDeadline = TimeSpan.FromHours(12);
+
+    /// <summary>How long a Job's pod may take to start. It allows time for an autoscaler to add a node.</summary>
+    private static readonly TimeSpan StartMax = TimeSpan.FromMinutes(10);
+
+    private static readonly TimeSpan RejectionMax = TimeSpan.FromMinutes(1);
+
+    private readonly JobRunner _runner = new(client, clock);
+
+    public static V1Job Fill(RestoreContext context, string member, RestoreSource source, string? serviceAccount)
+    {
+        List<string> arguments = VolumePreparation.RestoreArguments(context.Layout, member, source);
+        if (source.Archive is not null)
+        {
+            arguments.Add($"--message-file={ToolPod.MessageFile}");
+            if (context.Layout.Cluster.Status.ClusterId is { } id)
+                arguments.Add($"--cluster-id={id}");
+        }
+
+        V1Job job = Build(context, member, serviceAccount, arguments);
+        V1PodTemplateSpec pod = job.Spec.Template;
+        VolumePreparation.AddSource(pod.Metadata!, pod.Spec!, pod.Spec!.Containers![0], context.Layout, source);
+
+        // With this variable, the Job waits until the archive has reached the cluster's revision. Without a working
+        // archiver that wait is pointless, except for beforeDeletionOf: an incomplete archive could make the Job pick
+        // an earlier deletion of the key.
+        bool isArchiving = StatusWriter.ConditionOf(context.Layout.Cluster, ArchiveReconciler.ConditionType)
+            is { Reason: not ("Behind" or "PodNotRunning") };
+        if (context is { From.Archive: { } moment, ClusterRevision: { } revision } &&
+            (isArchiving || moment.BeforeDeletionOf is not null))
+        {
+            (pod.Spec.Containers[0].Env ??= []).Add(
+                new V1EnvVar { Name = "KV_CLUSTER_REVISION", Value = $"{revision}" });
+        }
+
+        return job;
+    }
+
+    public static V1Job Inspect(RestoreContext context, string member) => Build(
+        context,
+        member,
+        serviceAccount: null,
+        [
+            "data", "inspect", .. VolumePreparation.DirectoryFlags(context.Layout.Spec.Storage.Log is not null),
+            $"--result-file={ToolPod.MessageFile}",
+        ]);
+
+    /// <summary>Returns null if the Job does not exist.</summary>
+    public async Task<JobState?> FindAsync(RestoreContext context, string member, CancellationToken cancellationToken)
+    {
+        V1Job? job = await client.GetAsync<V1Job>(NameOf(context, member), context.Layout.Namespace, cancellationToken);
+        if (job is null)
+            return null;
+        if (!job.IsOwnedBy(context.Restore))
+            return new JobState.Failed($"the Job {job.Name()} exists, and does not belong to this KvRestore");
+        JobResult result = await _runner.ReadAsync(job, cancellationToken);
+        if (result.HasSucceeded)
+            return new JobState.Done(result.Output);
+
+        // A drain also removes pods that have ended. The next Job finds the data, and gives the same result.
+        if (JobConditions.IsComplete(job) &&
+            clock.GetUtcNow().UtcDateTime < context.Restore.CreationTimestamp() + LeastDeadline)
+        {
+            await client.DeleteAsync(job, "Background", cancellationToken);
+            return new JobState.Running("");
+        }
+
+        V1JobCondition? failure = await _runner.EndIfLateAsync(job, result, JobDeadline.IdleMax, cancellationToken);
+        TimeSpan? waited = clock.GetUtcNow().UtcDateTime - (result.AttemptSince ?? job.CreationTimestamp());
+        bool isStuck = result.Trouble is not null && waited >= (result.HasPods ? StartMax : RejectionMax);
+        return failure is not null || result.HasEnded || isStuck || JobConditions.IsComplete(job)
+            ? new JobState.Failed(result.Trouble ?? failure?.Message ?? "the Job's result was lost")
+            : new JobState.Running(result.Trouble is { } trouble ? $": {trouble.TrimEnd('.')}" : "");
+    }
+
+    /// <exception cref="KubernetesException">The API server rejected the Job.</exception>
+    public Task StartAsync(V1Job job, ClusterLayout layout, CancellationToken cancellationToken) =>
+        _runner.StartAsync(job, layout, cancellationToken);
+
+    /// <summary>A Job's pod keeps its claim from being deleted, even after it has ended.</summary>
+    public async Task DeleteAsync(string? @namespace, string restoreUid, CancellationToken cancellationToken)
+    {
+        foreach (V1Job job in await client.ListAsync<V1Job>(@namespace, $"{Label}={restoreUid}", cancellationToken))
+            await client.DeleteAsync(job, "Background", cancellationToken);
+    }
+
+    private static string NameOf(RestoreContext context, string member) =>
+        $"{member}-restore-{ShortHash.Of(context.Restore.Uid())}";
+
+    private static V1Job Build(RestoreContext context, string member, string? serviceAccount, List<string> arguments)
+    {
+        V1Job job = ToolJob.Build(context.Layout, context.Restore, NameOf(context, member), serviceAccount);
+        job.SetLabel(Label, context.Restore.Uid());
+        JobDeadline.SetForData(job, context.Layout.Cluster, LeastDeadline);
+        ToolJob.KeepNode(job);
+        job.Spec.TtlSecondsAfterFinished = TtlSeconds;
+        V1PodSpec pod = job.Spec.Template.Spec!;
+        pod.Containers![0].Args = arguments;
+        VolumePreparation.Mount(pod, context.Layout, member);
+        return job;
+    }
+}
+
+internal abstract record JobState
+{
+    /// <param name="Suffix">The cause of a delay, to append to a sentence; empty if there is none.</param>
+    public sealed record Running(string Suffix) : JobState;
+
+    public sealed record Done(string? Output) : JobState;
+
+    public sealed record Failed(string Cause) : JobState;
+}

@@ -1,0 +1,139 @@
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Planning.Context;
+using Kv.Operator.Clusters.Planning.Rules;
+using Kv.Operator.Resources;
+
+namespace Kv.Operator.Backups.Restores;
+
+/// <summary>Makes the plans that people confirm. Each says what the restore leads to, and what it discards.</summary>
+internal static class RestorePlans
+{
+    private const string KeepsRevision =
+        " The members' image cannot raise the revision, so it may go back. Restart all clients afterwards.";
+
+    private const string MayKeepRevision =
+        " If the members' image is older than KvRestore, the revision may go back. Then restart all clients.";
+
+    private const string SecondWriter =
+        "This cluster is a standby, or has been replaced. If the other site serves, the restore makes a second " +
+        "writer. To rescue the writes that the other site lacks, run kubectl kv lost-writes there instead. ";
+
+    public static RestoreStep OfSurvivor(RestoreContext context)
+    {
+        MemberContext[] fit = RestoreChecks.Survivors(context.View);
+        string? name = context.From.Survivor!.Member ??
+            (fit is [_] or [{ Answer: not null }, ..] ? fit[0].Name : null);
+        if (name is null)
+        {
+            return RestoreStep.Refuse(fit.Length == 0
+                ? RestoreChecks.WhyNoSurvivor(context.View)
+                : $"No member answers. Name {string.Join(" or ", fit.Select(each => each.Name))} as the survivor.");
+        }
+
+        if (RestoreChecks.ProblemOfSurvivor(context.View, name) is { } problem)
+            return RestoreStep.Refuse(problem);
+        ObservedMemberStatus? answer = fit.First(each => each.Name == name).Answer;
+        string? better = RestoreChecks.MoreRecentThan(context.View, name);
+        string[] silent = [.. fit.Where(each => each.Answer is null).Select(each => each.Name)];
+        string summary =
+            $"The cluster will be rebuilt from {name}{(answer is null ? "" : $", at revision {answer.Revision}")}. " +
+            "Writes that never reached it will be lost, even acknowledged ones." +
+            (better is null ? "" : $" {better} has a more recent log.") +
+            (silent.Length > 0 ? $" The log of {string.Join(" and ", silent)} could not be compared." : "") +
+            " If the other members can come back, wait for them instead. Their volumes are kept." +
+            (answer is null ? MayKeepRevision : answer.LastEntry is null ? KeepsRevision : "");
+        return Offer(context, summary, answer?.Revision, RestoreAdmission.BasisOf(context, name));
+    }
+
+    public static RestoreStep OfSnapshot(RestoreContext context, V1KvSnapshot? snapshot)
+    {
+        KvSnapshotStatus? status = snapshot?.Status;
+        string other = snapshot is null || SnapshotLineage.IsOf(snapshot, context.Layout)
+            ? ""
+            : " That snapshot was taken of another cluster.";
+        string result = status?.Revision is { } revision
+            ? $"revision {revision} of the snapshot {snapshot!.Name()}, as of {status.StartedAt:u}"
+            : $"the snapshot {context.From.Snapshot!.Name}";
+        return Offer(
+            context,
+            $"The restore leads to {result}.{other} {LossOf(context, status?.Revision, status?.ClusterId)}",
+            status?.Revision);
+    }
+
+    public static RestoreStep OfArchive(RestoreContext context, ArchivePoint point)
+    {
+        RestoreStep step = Offer(
+            context,
+            $"The restore leads to revision {point.Revision} of timeline {point.Timeline}, as of {point.Time:u}, " +
+            $"with {point.Keys} keys and {point.Leases} leases. " +
+            $"{point.Warning} {LossOf(context, point.Revision, point.ClusterId)}".TrimStart(),
+            point.Revision);
+        step.Plan?.Timeline = point.Timeline;
+        return step;
+    }
+
+    /// <param name="usable">The old volumes that could be read, by member.</param>
+    public static RestoreStep OfOldVolumes(
+        RestoreContext context, int recovery, IReadOnlyList<(string Member, VolumeContents Contents)> usable)
+    {
+        (string member, VolumeContents best) = usable.MaxBy(each => (each.Contents.Term, each.Contents.Index));
+        int voters = usable.Count(each => !each.Contents.IsLearner);
+        string summary =
+            $"The restore leads to the data that recovery {recovery} has set aside, on the volume of {member}." +
+            (new Quorum(best.Voters, voters).Holds
+                ? ""
+                : $" Only {voters} of {best.Voters} volumes are usable, so its last writes may be missing.") +
+            $" {StateOf(context)} All writes since that recovery will be lost. The present volumes are kept." +
+            (best.RaisesRevision ? "" : KeepsRevision);
+        return RestoreRevision.RefuseTooLow(context, best.Revision) ??
+            Offer(context, summary, revision: null, RestoreAdmission.BasisOf(context, member, best.Revision));
+    }
+
+    public static string InstructionOf(KvRestorePlan plan) =>
+        $"{plan.Summary} To carry it out, set spec.confirm to {plan.Id} before {plan.ExpiresAt:u}.";
+
+    public static RestoreStep Offer(
+        RestoreContext context, string summary, long? revision, KvRestoreBasis? basis = null)
+    {
+        if (RestoreRevision.RefuseTooLow(context, revision) is { } refusal)
+            return refusal;
+        if (context.Restore.Status.Basis?.BucketAsOf is { } time)
+            summary = $"The bucket was read as it was before {time}. {summary}";
+        bool hasOtherSite = context.Layout.IsStandby || context.View.Desired.Replacement is not null;
+        if (hasOtherSite && context.From.Standby is null)
+            summary = SecondWriter + summary;
+        var plan = new KvRestorePlan
+        {
+            Id = $"plan-{ShortHash.Of($"{context.Restore.Uid()} {context.View.Now.UtcTicks}")}",
+            ExpiresAt = (context.View.Now + RestoreChecks.PlanLife).UtcDateTime,
+            Summary = summary + RestoreRevision.Describe(basis ?? context.Restore.Status.Basis!),
+            Revision = revision,
+            ClusterRevision = context.ClusterRevision,
+        };
+        return new RestoreStep(RestorePhase.AwaitingConfirmation, InstructionOf(plan)) { Plan = plan, Basis = basis };
+    }
+
+    private static string StateOf(RestoreContext context) => context.ClusterRevision is { } revision
+        ? $"The cluster itself is at revision {revision}."
+        : "No member answers, so the cluster's own revision is not known.";
+
+    // Lost revisions can be counted only if the backup has the cluster's current ID, because each restore makes the
+    // revision jump.
+    private static string LossOf(RestoreContext context, long? revision, string? clusterId)
+    {
+        long? lost = context.ClusterRevision - revision;
+        string count = clusterId == context.Layout.Cluster.Status.ClusterId && lost >= 0
+            ? $" ({lost} revision{(lost == 1 ? "" : "s")} so far)"
+            : "";
+        return $"{StateOf(context)} All writes after {(revision is null ? "the snapshot" : $"revision {revision}")} " +
+            $"will be lost{count}. The old volumes are kept, so the cluster needs storage for as many new ones." +
+            (context.KnownRevision == 0 ? MayKeepRevision : "");
+    }
+}
+
+/// <summary>The result of <c>archive restore</c>.</summary>
+internal sealed record ArchivePoint(
+    int Timeline, string? ClusterId, long Revision, DateTime Time, long Keys, int Leases, string? Warning = null);

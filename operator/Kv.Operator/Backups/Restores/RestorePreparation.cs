@@ -1,0 +1,231 @@
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Operator.Api;
+using Kv.Operator.Backups.Destinations;
+using Kv.Operator.Clusters.Acting;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Observing.Readers;
+using Kv.Operator.Clusters.Planning.Context;
+using Kv.Operator.Clusters.Volumes;
+using Kv.Operator.Resources.ApiCalls;
+using Kv.Operator.Resources.Jobs;
+using Kv.Operator.Resources.MemberPods;
+using Kv.Operator.Resources.ToolPods;
+
+namespace Kv.Operator.Backups.Restores;
+
+/// <summary>Prepares the data of a restore while the cluster keeps running. A snapshot or a moment of the archive is
+/// restored onto the volume of a future member. That volume is fenced from the start, so no planner rule treats it as a
+/// member's volume. Old volumes are only read, to find the most recent one.</summary>
+internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider clock)
+{
+    private readonly RestoreJobs _jobs = new(client, clock);
+    private readonly LogClaims _logs = new(client);
+
+    public async Task<RestoreStep> AdvanceAsync(RestoreContext context, CancellationToken cancellationToken)
+    {
+        try
+        {
+            RestoreStep step = context.From.OldVolumes is null
+                ? await FillAsync(context, context.Restore.Status.Basis!.Member!, cancellationToken)
+                : await InspectAsync(context, cancellationToken);
+            string? member = (step.Basis ?? context.Restore.Status.Basis)!.Member;
+            return step.Plan is null ? step : await TryPodAsync(context, member!, cancellationToken) ?? step;
+        }
+        catch (KubernetesException refused) when (refused.IsRefusal)
+        {
+            return Rejected(refused);
+        }
+        catch (ObstacleException obstacle)
+        {
+            return RestoreStep.Fail(obstacle.Message);
+        }
+    }
+
+    /// <summary>Creates the new member's pod in a dry run. If the API server rejects member pods, the old members could
+    /// not restart either once they are stopped. A quota rejection is ignored unless a member's pod differs,
+    /// because stopping the old members frees enough quota for a pod like theirs.</summary>
+    /// <returns>Null if the pod would be accepted.</returns>
+    public async Task<RestoreStep?> TryPodAsync(RestoreContext context, string member, CancellationToken token) =>
+        await TryPodAsync(context.Layout, context.View, member, token) is { } refused ? Rejected(refused) : null;
+
+    public async Task<KubernetesException?> TryPodAsync(
+        ClusterLayout layout, PlanContext view, string member, CancellationToken token)
+    {
+        Rollout rollout = view.Rollout;
+        layout = layout.WithTemplate(rollout.NextFor(member)?.Settings) ?? layout;
+        V1Pod trial = MemberPod.Build(layout, member, PodStart.Succeed, "", isServing: false);
+        trial.Metadata.Name = $"{layout.Name}-trial"; // A refusal quotes it, and must read the same in each pass.
+        try
+        {
+            IReadOnlyList<ObservedVolume> volumes = view.Observed.Volumes;
+            trial = await new DefaultMemory(client).AddAsync(trial, layout, volumes, token);
+            await client.CreateAsync(trial, OwnWrites.DryRun, token);
+            return null;
+        }
+        catch (KubernetesException refused) when (refused.IsRefusal)
+        {
+            bool differs = view.Members.Any(
+                each => each.Pod is { IsTerminating: false } pod && pod.Template != rollout.HashFor(member));
+            return refused.IsOverQuota && !differs ? null : refused;
+        }
+    }
+
+    /// <summary>Deletes the volumes on which no member has run, once their restore has ended or is gone.</summary>
+    /// <param name="isNeeded">Whether the KvRestore with the given UID still needs its volume.</param>
+    public async Task SweepAsync(
+        string @namespace, string cluster, Func<string, bool> isNeeded, CancellationToken cancellationToken)
+    {
+        IReadOnlyList<V1PersistentVolumeClaim> claims =
+            await new LiveObjects(client).VolumesOfAsync(@namespace, cluster, cancellationToken);
+        foreach (V1PersistentVolumeClaim claim in claims.Where(each => each.GetLabel(Names.Retained) is not null))
+        {
+            if (claim.GetAnnotation(Names.PreparedFor) is not { } uid || isNeeded(uid))
+                continue;
+            await _jobs.DeleteAsync(@namespace, uid, cancellationToken);
+            string name = ClusterLayout.LogVolumeNameOf(ObservedStateReader.MemberOf(claim));
+            if (claims.FirstOrDefault(each => each.Name() == name) is { } log)
+                await client.DeleteAsync(log, cancellationToken);
+            if (claim.DeletionTimestamp() is null)
+            {
+                V1DeleteOptions unchanged = ClusterExecutor.Exactly(claim.Uid(), claim.ResourceVersion());
+                await client.DeleteAsync<V1PersistentVolumeClaim>(
+                    claim.Name(), @namespace, unchanged, cancellationToken);
+            }
+        }
+    }
+
+    private async Task<RestoreStep> FillAsync(RestoreContext context, string member, CancellationToken token)
+    {
+        V1KvSnapshot? snapshot = context.From.Snapshot is { Name: var name }
+            ? await client.GetAsync<V1KvSnapshot>(name, context.Layout.Namespace, token)
+            : null;
+        switch (await _jobs.FindAsync(context, member, token))
+        {
+            case JobState.Failed failed:
+                return RestoreStep.Fail(
+                    $"The data could not be restored: {failed.Cause}{await KeyAdviceAsync(context, snapshot, token)}");
+            case JobState.Done when context.From.Snapshot is not null:
+                return RestorePlans.OfSnapshot(context, snapshot);
+            case JobState.Done done:
+                return JobResult.Parse<ArchivePoint>(done.Output) is { } point
+                    ? RestorePlans.OfArchive(context, point)
+                    : RestoreStep.Fail("The result of the restore's Job was lost");
+            case JobState.Running running:
+                return Filling(member, running.Suffix);
+        }
+
+        (RestoreSource? source, string? problem) = await FindSourceAsync(context, snapshot, token);
+        if (source is null)
+            return RestoreStep.Refuse(problem!);
+        if (context.From.BucketAsOf is not null && source.Access.Claim is { } claim)
+            return RestoreStep.Refuse($"The backup is on the volume {claim}, which has no versions. Omit bucketAsOf.");
+        await CreateVolumeAsync(context, member, token);
+        string? account = (snapshot?.Spec.ServiceAccountName, context.From.Archive) switch
+        {
+            (var ofSnapshot, null) => ofSnapshot,
+            _ => context.Layout.Spec.Archive!.ServiceAccountName,
+        };
+        source = source with
+        {
+            NewRevision = context.Restore.Status.Basis!.NewRevision ?? 0,
+            BucketAsOf = context.From.BucketAsOf,
+        };
+        await _jobs.StartAsync(RestoreJobs.Fill(context, member, source, account), context.Layout, token);
+        return Filling(member, "");
+    }
+
+    private async Task<string> KeyAdviceAsync(RestoreContext context, V1KvSnapshot? snapshot, CancellationToken token)
+    {
+        if (snapshot is null || BackupKeys.RecipientsOf(snapshot) is not [_, ..] needed)
+            return "";
+        BackupKeys keys =
+            await BackupKeys.ReadAsync(client, context.Layout.Namespace, context.Layout.IdentitySecret, token);
+        return keys.Lack(needed) ? $". Add the private key of {needed[0]} to the Secret {keys.Secret}" : "";
+    }
+
+    private static RestoreStep Filling(string member, string suffix) =>
+        new(RestorePhase.Preparing, $"A Job restores the data onto the volume of {member}{suffix}.");
+
+    private async Task<(RestoreSource?, string?)> FindSourceAsync(
+        RestoreContext context, V1KvSnapshot? snapshot, CancellationToken token)
+    {
+        var finder = new SnapshotFinder(client);
+        if (context.From.Archive is { } moment)
+            return await finder.FindInArchiveAsync(context.Layout, moment, token);
+        if (snapshot is not null &&
+            await new SnapshotPrerequisites(client).FindForReadingAsync(snapshot, context.Layout.Spec, token)
+                is var (_, obstacle))
+        {
+            return (null, obstacle);
+        }
+
+        // An older image ignores NewRevision, so the bump alone must raise the revision above the cluster's.
+        long restored = snapshot?.Status.Revision ?? 0;
+        long bump = (context.Restore.Spec.NewRevision - restored) ??
+            (Math.Max(0, context.KnownRevision - restored) + SnapshotSource.DefaultBump);
+        return await finder.FindAsync(context.Layout, context.From.Snapshot!.Name, bump, token);
+    }
+
+    // The data claim comes first, because the sweep finds the log's claim through it.
+    private async Task CreateVolumeAsync(RestoreContext context, string member, CancellationToken token)
+    {
+        V1PersistentVolumeClaim claim = ClusterExecutor.NewVolume(context.Layout, context.View.Observed, member);
+        claim.SetLabel(Names.Retained, "true");
+        claim.SetAnnotation(Names.Fenced, "0");
+        claim.SetAnnotation(Names.PreparedFor, context.Restore.Uid());
+        V1PersistentVolumeClaim found =
+            await client.GetAsync<V1PersistentVolumeClaim>(claim.Name(), context.Layout.Namespace, token) ??
+            await client.CreateAsync(claim, OwnWrites.Real, token);
+        if (found.GetAnnotation(Names.PreparedFor) != context.Restore.Uid() || found.DeletionTimestamp() is not null)
+        {
+            throw new ObstacleException(
+                Obstacle.ForeignObject,
+                $"The PersistentVolumeClaim {found.Name()} is being deleted, or does not belong to this KvRestore.");
+        }
+
+        await _logs.CreateAsync(context.Layout, member, token);
+    }
+
+    private async Task<RestoreStep> InspectAsync(RestoreContext context, CancellationToken token)
+    {
+        ObservedVolume[] old =
+        [
+            .. context.View.Observed.Volumes.Where(volume => volume is
+            { IsOurs: true, IsTerminating: false, IsLost: false, FencedBy: > 0, Origin: VolumeOrigin.Here }),
+        ];
+        int? recovery = context.From.OldVolumes!.Recovery ?? old.Max(volume => volume.FencedBy);
+        List<(string, VolumeContents)> usable = [];
+        (string problems, string? delay) = ("", null);
+        foreach (string member in old.Where(volume => volume.FencedBy == recovery).Select(volume => volume.Member))
+        {
+            JobState? state = await _jobs.FindAsync(context, member, token);
+            if (state is null)
+                await _jobs.StartAsync(RestoreJobs.Inspect(context, member), context.Layout, token);
+            VolumeContents? contents =
+                state is JobState.Done done ? InspectionPod.Parse(done.Output, context.Layout, member) : null;
+            if (state is null or JobState.Running)
+                delay += (state as JobState.Running)?.Suffix ?? "";
+            else if (contents is { Problem: null })
+                usable.Add((member, contents));
+            else
+                problems += $" {member}: {contents?.Problem ?? (state as JobState.Failed)?.Cause ?? "no result"}.";
+        }
+
+        return delay is not null ? new RestoreStep(RestorePhase.Preparing, $"Jobs read the old volumes{delay}.")
+            : usable.Count > 0 ? RestorePlans.OfOldVolumes(context, recovery!.Value, usable)
+            : problems.Length > 0 ? RestoreStep.Fail(
+                $"No volume of recovery {recovery} has usable data.{problems} {OthersThan(recovery, old)}")
+            : RestoreStep.Refuse($"The cluster has no such old volumes. {OthersThan(recovery, old)}.");
+    }
+
+    // A withdrawn restore uses up a number, so a user cannot tell the valid ones by counting.
+    private static string OthersThan(int? recovery, ObservedVolume[] old) =>
+        old.Select(volume => volume.FencedBy).Except([recovery]).Order().ToArray() is [_, ..] others
+            ? $"Choose recovery {string.Join(" or ", others)} instead"
+            : "No other recovery has left volumes";
+
+    private static RestoreStep Rejected(KubernetesException refused) =>
+        RestoreStep.Fail($"The API server rejected an object of the restore: {refused.Status.Message}");
+}

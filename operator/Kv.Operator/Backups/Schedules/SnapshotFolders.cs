@@ -1,0 +1,54 @@
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Operator.Api;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters.Configuration;
+
+namespace Kv.Operator.Backups.Schedules;
+
+/// <summary>Chooses between the usual folder and a subfolder that is named after the cluster's ID. An automatic
+/// snapshot must stay out of a folder that may hold another cluster's backups, because it would be the newest file
+/// there, and a restore of the newest snapshot would then miss the other cluster's data.</summary>
+internal sealed class SnapshotFolders(IKubernetesClient client)
+{
+    /// <returns>The snapshot's location in the subfolder; null for the usual location.</returns>
+    public async Task<string?> FindSeparateLocationAsync(
+        V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken)
+    {
+        string? name = snapshot.GetLabel(SnapshotNames.ScheduleLabel) ?? snapshot.GetLabel(SnapshotNames.UpgradeLabel);
+        if (name is null || snapshot.Status?.StartedAt is not null)
+            return null;
+        string id = layout.Cluster.Status.ClusterId!;
+        string separate = SnapshotStorage.SeparateLocationOf(snapshot, id);
+        if (ForeignBackups.ConditionOf(layout.Cluster)?.Status == "True")
+            return separate;
+
+        // Earlier snapshots show that the subfolder was chosen, even if the cluster's status has been lost since.
+        IList<V1KvSnapshot> scheduled = await client.ListAsync<V1KvSnapshot>(
+            layout.Namespace, $"{SnapshotNames.ScheduleLabel}={name}", cancellationToken);
+        if (scheduled.Any(each => HasUsedSubfolder(each, id)))
+            return separate;
+
+        // A search that has not finished does not show that the folder is free. But a cluster that already writes to
+        // the usual folder stays there, because a move would protect nothing and would split its snapshots.
+        bool usesUsualFolder = scheduled.Any(each => IsEarlierAtSamePlace(each, snapshot, layout.Cluster));
+        return ForeignBackups.IsUnknown(layout) && !usesUsualFolder ? separate : null;
+    }
+
+    /// <summary>A snapshot that has failed does not count. Wrong credentials fail both the search and the first
+    /// snapshot, and the cluster should use the usual folder once they are corrected.</summary>
+    private static bool HasUsedSubfolder(V1KvSnapshot snapshot, string clusterId) =>
+        snapshot.Status is { Phase: not SnapshotReport.Failed } status &&
+        status.Location == SnapshotStorage.SeparateLocationOf(snapshot, clusterId);
+
+    /// <summary>Whether this very KvCluster has completed the other snapshot in the new snapshot's destination.
+    /// </summary>
+    private static bool IsEarlierAtSamePlace(V1KvSnapshot other, V1KvSnapshot snapshot, V1KvCluster cluster)
+    {
+        if (!SnapshotReport.IsGood(other))
+            return false;
+        string place = AllowedDestinations.Describe(snapshot.Spec.Destination);
+        return other.Status.CompletedAt >= cluster.CreationTimestamp() &&
+            AllowedDestinations.Describe(other.Spec.Destination) == place;
+    }
+}

@@ -1,0 +1,164 @@
+using System.Text.RegularExpressions;
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
+using Kv.Operator.Backups.Destinations;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Status;
+using Kv.Operator.Resources;
+using Kv.Operator.Resources.ApiCalls;
+using Kv.Operator.Resources.Jobs;
+using Kv.Operator.Resources.Pods;
+
+namespace Kv.Operator.Backups.Schedules;
+
+/// <summary>Rebuilds KvSnapshots from the catalog in the schedule's destination. A Job's result is small, so each Job
+/// lists one page. The objects get a <see cref="SnapshotRecord"/>, as if a backup tool had restored them.</summary>
+internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider clock)
+{
+    public const string ConditionType = "SnapshotsImported";
+
+    private const string PathPattern =
+        @"\A(?:(?<id>[0-9a-f]{1,16})/)?(?<name>[-a-z0-9.]{1,253}?)" + SnapshotStorage.AnyEnding + @"\z";
+
+    private readonly FolderJobs _jobs = new(client, clock);
+
+    /// <param name="status">Updated with the progress of the import.</param>
+    public async Task<FolderStep> AdvanceAsync(
+        ClusterLayout layout, DestinationState target, KvScheduleStatus status, CancellationToken cancellationToken)
+    {
+        SnapshotDestination destination = target.Destination;
+        string place = FolderJobs.PlaceOf(destination);
+        V1Condition? known = StatusWriter.ConditionOf(layout.Cluster, ConditionType);
+        bool hasBegun = FolderJobs.IsAbout(known, layout.Cluster.Status?.Snapshots?.ImportedFrom, destination);
+        (status.ImportedFrom, status.ImportedUpTo) = (null, null);
+        if (layout.Spec.Snapshots!.ImportExisting != true || layout.Cluster.Status?.ClusterId is null)
+            return new FolderStep(null);
+        status.ImportedFrom = target.Place;
+        if (hasBegun && known!.Status == "True")
+            return new FolderStep(known);
+
+        FolderStep Report(string value, string reason, string text) => new(StatusWriter.Condition(
+            layout.Cluster, ConditionType, new Verdict(value, reason, place + text), clock.GetUtcNow().UtcDateTime));
+
+        string? after = status.ImportedUpTo = hasBegun ? layout.Cluster.Status.Snapshots?.ImportedUpTo : null;
+
+        // Kubernetes would expand $(NAME) in an argument, and the path comes from the bucket.
+        string[] command =
+            after is null ? ["list"] : ["list", $"--after={after.Replace("$", "$$", StringComparison.Ordinal)}"];
+        string id = ShortHash.Of(target.AccessHash + after);
+        FolderOutcome outcome = await _jobs.RunAsync(layout, destination, id, command, cancellationToken);
+        if (outcome.Failure is var (why, cause))
+            return Report("False", why, $"could not be listed: {cause}") with { Recheck = outcome.Recheck };
+        FolderStep running = Report("False", "Importing", "is being listed.") with { Recheck = outcome.Recheck };
+        if (JobResult.Parse<Page>(outcome.Output) is not { Entries: { } entries } page)
+            return running;
+
+        foreach (V1KvSnapshot snapshot in entries.Select(entry => Build(layout, entry)).OfType<V1KvSnapshot>())
+            await CreateAsync(snapshot, cancellationToken);
+        status.ImportedUpTo = page.More ? entries[^1].Path : null;
+        FolderStep step = page.More
+            ? running with { Recheck = TimeSpan.FromMilliseconds(50) }
+            : Report("True", "Imported", "was listed, and KvSnapshots were created for its verified snapshots.");
+        return step with { Finished = outcome.Job };
+    }
+
+    /// <summary>Returns null for a file that no KvSnapshot can have written.</summary>
+    private static V1KvSnapshot? Build(ClusterLayout layout, Entry entry)
+    {
+        Match path = Regex.Match(entry.Path, PathPattern);
+        string name = path.Groups["name"].Value;
+        if (entry.State is not ("verified" or "unconfirmed") || !Regex.IsMatch(name, Patterns.ObjectName))
+            return null;
+        SnapshotDestination destination = KubernetesJson.Clone(layout.Spec.Snapshots!.Destination);
+        (destination.Compression, destination.Encryption) = (null, null);
+        var snapshot = new V1KvSnapshot
+        {
+            Metadata = new() { Name = name, NamespaceProperty = layout.Namespace, Uid = layout.Uid },
+            Spec = new KvSnapshotSpec { Cluster = layout.Name, Destination = destination },
+        };
+        snapshot.Status = new KvSnapshotStatus
+        {
+            Phase = SnapshotReport.Done,
+            Restored = true,
+            Verified = entry.State == "verified",
+            Location = SnapshotStorage.LocationIn(snapshot, entry.Path),
+            ClusterId = entry.ClusterId ?? (path.Groups["id"].Success ? path.Groups["id"].Value : null),
+            Owner = entry.Owner,
+            Revision = entry.Revision,
+            Size = entry.Size,
+            Sha256 = entry.Sha256,
+            LockedUntil = entry.LockedUntil?.UtcDateTime,
+            StartedAt = entry.Time.UtcDateTime,
+            CompletedAt = entry.Time.UtcDateTime,
+        };
+        snapshot.SetAnnotation(SnapshotNames.Record, SnapshotRecord.UpdateOf(snapshot)!);
+        snapshot.SetLabel(Names.ManagedBy, Names.FieldManager);
+
+        // An object with an invalid record would take a new snapshot.
+        if (SnapshotRecord.Read(snapshot) is null)
+            return null;
+        bool wasScheduled = Regex.IsMatch(
+            name, $@"\A{layout.Name}-[0-9]{{8}}-[0-9]{{4}}-[0-9a-f]{{4}}(-[acr][0-9]+)?(-copy[0-9]*)?\z");
+        if (wasScheduled && entry.Owner is not null && IsInherited(layout, snapshot))
+        {
+            snapshot.SetLabel(SnapshotNames.ScheduleLabel, layout.Name);
+            snapshot.SetAnnotation(Names.ClusterUid, layout.Uid);
+            snapshot.SetAnnotation(SnapshotNames.ImportedInto, layout.Cluster.Status.ClusterId!);
+            snapshot.Spec.DeletionPolicy = SnapshotDeletion.Delete;
+        }
+
+        (snapshot.Metadata.Uid, snapshot.Status) = (null, null!);
+        return snapshot;
+    }
+
+    /// <summary>Whether this cluster took the snapshot, or was restored from the same folder or cluster ID. Only such
+    /// snapshots fall under its retention: a cluster that started empty or from other data must never delete the only
+    /// backups of a lost cluster.</summary>
+    private static bool IsInherited(ClusterLayout layout, V1KvSnapshot snapshot)
+    {
+        var site = SnapshotStorage.Of(snapshot);
+        bool IsIn(StoreAccess access, string folder) => access.IsSameStore(site.Access) &&
+            SnapshotStorage.LocationOf(access, folder) == FolderOf(site.Location);
+        bool isOwn = snapshot.Status.ClusterId == layout.Cluster.Status.ClusterId;
+        return isOwn || layout.RestoredFrom switch
+        {
+            { Newest.ClusterId: { } id } => snapshot.Status.ClusterId == id,
+            { Newest: { } newest } =>
+                IsIn(StoreAccess.Of(newest.Destination), SnapshotStorage.FolderKeyOf(newest, layout)),
+            { Archive: { } moment } =>
+                IsIn(StoreAccess.Of(moment.Destination), SnapshotStorage.FolderKeyOf(moment, layout)),
+            { Location: { } location } => IsIn(StoreAccess.Of(location), FolderOf(StoreAccess.KeyOf(location))),
+            _ => false,
+        };
+    }
+
+    private static string FolderOf(string path) => path[..(path.LastIndexOf('/') + 1)];
+
+    private async Task CreateAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await client.CreateAsync(snapshot, OwnWrites.Real, cancellationToken);
+        }
+        catch (KubernetesException there) when (there.IsAlreadyExists)
+        {
+            // An existing object is never changed.
+        }
+    }
+
+    private sealed record Page(Entry[]? Entries, bool More);
+
+    private sealed record Entry(
+        string Path,
+        string State,
+        DateTimeOffset Time,
+        long Size,
+        long? Revision,
+        string? Sha256,
+        string? Owner,
+        string? ClusterId,
+        DateTimeOffset? LockedUntil);
+}

@@ -1,0 +1,183 @@
+using System.Net;
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
+using Kv.Operator.Backups.Destinations;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Resources.Jobs;
+
+namespace Kv.Operator.Backups.Snapshots.Deletion;
+
+/// <summary>Finalizes a KvSnapshot: stops the Job that may still write the file, has another Job delete the file, then
+/// removes the finalizer. The file is kept unless the deletion was aimed at this KvSnapshot itself.</summary>
+internal sealed class DeletionWithFinalizer(
+    IKubernetesClient client, ISnapshotEvents events, OperatorDefaults defaults, TimeProvider clock)
+{
+    private const string HelmRelease = "meta.helm.sh/release-name";
+
+    /// <summary>Time for the cache of every API server to show that a CRD is terminating.</summary>
+    private static readonly TimeSpan CacheDelay = TimeSpan.FromSeconds(3);
+
+    private static readonly TimeSpan Recheck = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Soon = TimeSpan.FromSeconds(1);
+
+    private readonly SnapshotPrerequisites _obstacles = new(client);
+    private readonly JobRunner _jobs = new(client, clock);
+
+    /// <returns>The requeue delay; null once the finalizer is removed.</returns>
+    public async Task<TimeSpan?> AdvanceAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken)
+    {
+        if (!snapshot.HasFinalizer(SnapshotNames.Finalizer))
+            return null;
+        if (await EndTakingAsync(snapshot, cancellationToken))
+            return Soon;
+        if (!HasFileToDelete(snapshot))
+            return await RemoveFinalizerAsync(snapshot, cancellationToken);
+        if (clock.GetUtcNow().UtcDateTime - snapshot.DeletionTimestamp() < CacheDelay)
+            return Soon;
+
+        try
+        {
+            V1KvCluster? cluster =
+                await client.GetAsync<V1KvCluster>(snapshot.Spec.Cluster, snapshot.Namespace(), cancellationToken);
+            var layout = new ClusterLayout(cluster ?? new V1KvCluster(), defaults);
+            string? reason =
+                SnapshotLineage.FindDoubt(snapshot, layout)
+                    ?? await FindReasonToKeepAsync(snapshot, cluster, cancellationToken);
+            if (reason is null)
+                return await DeleteAsync(snapshot, layout, cancellationToken);
+            events.Publish(snapshot, isWarning: false, "SnapshotRetained",
+                $"The file {SnapshotStorage.Of(snapshot).Location} is kept because {reason}.");
+            return await RemoveFinalizerAsync(snapshot, cancellationToken);
+        }
+        catch (KubernetesException refused) when (refused.IsForbidden || refused.Code == HttpStatusCode.BadRequest)
+        {
+            return Block(snapshot, $"The API server rejected a request: {refused.Status.Message}.");
+        }
+    }
+
+    public static bool HasFileToDelete(V1KvSnapshot snapshot) =>
+        snapshot.Spec.DeletionPolicy == SnapshotDeletion.Delete &&
+        snapshot.Status is { StartedAt: not null } or { Restored: true };
+
+    /// <summary>A deletion by Helm or by the garbage collector looks the same as one by a person.</summary>
+    /// <returns>The reason to keep the file; null if neither can have deleted the KvSnapshot.</returns>
+    public static string? FindOtherDeleter(V1KvSnapshot snapshot, V1KvCluster? cluster)
+    {
+        if (snapshot.GetAnnotation(HelmRelease) is { } release)
+            return $"the KvSnapshot belongs to the Helm release {release}";
+        bool hasLiveOwner = cluster is not null && cluster.DeletionTimestamp() is null && snapshot.IsOwnedBy(cluster);
+        return !hasLiveOwner && snapshot.OwnerReferences() is [var owner, ..]
+            ? $"the KvSnapshot may have been deleted with its owner, the {owner.Kind} {owner.Name}"
+            : null;
+    }
+
+    private async Task<string?> FindReasonToKeepAsync(
+        V1KvSnapshot snapshot, V1KvCluster? cluster, CancellationToken cancellationToken)
+    {
+        return FindOtherDeleter(snapshot, cluster)
+            ?? await _obstacles.FindReasonToKeepAsync(snapshot, cancellationToken)
+            ?? await DeletionProbe.AskAsync(client, snapshot, cancellationToken) switch
+            {
+                DeletionScope.Definition => "the KvSnapshot CRD is being deleted",
+                DeletionScope.Namespace => "the namespace is being deleted",
+                _ => null,
+            };
+    }
+
+    /// <returns>Whether the Job that takes the snapshot still exists.</returns>
+    private async Task<bool> EndTakingAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken)
+    {
+        V1Job? job =
+            await client.GetAsync<V1Job>(SnapshotNames.TakeJobOf(snapshot), snapshot.Namespace(), cancellationToken);
+        if (job is null || !job.IsOwnedBy(snapshot))
+            return false;
+        if (job.DeletionTimestamp() is null)
+        {
+            // With foreground deletion, the Job disappears only after its pods.
+            await client.DeleteAsync(job, "Foreground", cancellationToken);
+        }
+
+        return true;
+    }
+
+    private async Task<TimeSpan?> DeleteAsync(
+        V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken)
+    {
+        V1Job? job =
+            await client.GetAsync<V1Job>(SnapshotNames.DeleteJobOf(snapshot), snapshot.Namespace(), cancellationToken);
+        if (job is not null)
+            return await FollowAsync(snapshot, job, cancellationToken);
+        if (snapshot.Status.LockedUntil > clock.GetUtcNow().UtcDateTime)
+            return AwaitLock(snapshot, snapshot.Status.LockedUntil);
+
+        V1KvSnapshot renewed = await BucketCredentials.RenewAsync(client, snapshot, reader: null, cancellationToken);
+        Problem? obstacle = await _obstacles.FindAtDestinationAsync(renewed, cancellationToken);
+        if (obstacle?.Reason == "ClaimMissing")
+            return await RemoveFinalizerAsync(snapshot, cancellationToken); // the file was deleted with the volume
+        if (obstacle is not null)
+            return Block(snapshot, obstacle.Message);
+        await _jobs.StartAsync(SnapshotJob.Delete(renewed, layout), snapshot, layout, cancellationToken);
+        return Recheck;
+    }
+
+    private async Task<TimeSpan?> FollowAsync(V1KvSnapshot snapshot, V1Job job, CancellationToken cancellationToken)
+    {
+        if (!job.IsOwnedBy(snapshot))
+            return Recheck;
+        JobResult answer = await _jobs.ReadAsync(job, cancellationToken);
+        if (answer.IsLocked)
+            return AwaitLock(snapshot, answer.LockedUntil); // the Job is recreated after its TTL
+        if (answer.HasSucceeded || JobConditions.IsComplete(job))
+        {
+            events.Publish(snapshot, isWarning: false, "SnapshotDeleted",
+                $"The snapshot was deleted: {SnapshotStorage.Of(snapshot).Location}");
+            return await RemoveFinalizerAsync(snapshot, cancellationToken);
+        }
+
+        if (_jobs.FailureOf(job, answer) is not { } failed)
+        {
+            await _jobs.RetryAsync(answer, cancellationToken);
+            return answer.Trouble is { } trouble
+                ? Block(snapshot, $"{SnapshotReport.Troubled(job, trouble)}.")
+                : Recheck;
+        }
+
+        events.Publish(snapshot, isWarning: true, "DeletionFailed",
+            $"The snapshot could not be deleted: {answer.Trouble ?? failed.Message}");
+        return TimeSpan.FromMinutes(1); // the Job is recreated after its TTL
+    }
+
+    private TimeSpan AwaitLock(V1KvSnapshot snapshot, DateTime? until)
+    {
+        events.Publish(snapshot, isWarning: false, "DeletionWaiting", SnapshotReport.Locked(snapshot, until));
+        return TimeSpan.FromMinutes(10);
+    }
+
+    private TimeSpan Block(V1KvSnapshot snapshot, string cause)
+    {
+        events.Publish(snapshot, isWarning: true, "DeletionBlocked",
+            "The snapshot file cannot be deleted. " +
+            $"{cause} To delete the KvSnapshot and keep the file, set spec.deletionPolicy to Retain.");
+        return Recheck;
+    }
+
+    private async Task<TimeSpan?> RemoveFinalizerAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken)
+    {
+        V1KvSnapshot changed = KubernetesJson.Clone(snapshot);
+        changed.Metadata.Finalizers!.Remove(SnapshotNames.Finalizer);
+        try
+        {
+            await client.PatchAsync(snapshot, changed, cancellationToken);
+        }
+        catch (KubernetesException gone) when (gone.IsNotFound)
+        {
+            // An earlier reconcile removed the finalizer.
+        }
+
+        return null;
+    }
+}

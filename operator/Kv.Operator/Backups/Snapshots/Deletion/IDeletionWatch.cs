@@ -1,0 +1,16 @@
+using k8s.Models;
+
+namespace Kv.Operator.Backups.Snapshots.Deletion;
+
+/// <summary>The cleanup after objects that were deleted without a finalizer.</summary>
+public interface IDeletionWatch
+{
+    DeletionWithoutFinalizer Snapshots { get; }
+
+    /// <summary>Whether the operator lacks the permissions to verify a deletion afterwards.</summary>
+    Task<bool> NeedsFinalizersAsync(string @namespace, CancellationToken cancellationToken);
+
+    /// <summary>Whether the cleanup after an earlier object of the same kind and name is unfinished.</summary>
+    bool IsPending<TEntity>(TEntity successor)
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>;
+}

@@ -1,0 +1,288 @@
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
+using Kv.Operator.Backups.Destinations;
+using Kv.Operator.Backups.Schedules;
+using Kv.Operator.Backups.Snapshots.Deletion;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Status;
+using Kv.Operator.Resources.Jobs;
+
+namespace Kv.Operator.Backups.Snapshots;
+
+/// <summary>Reconciles a KvSnapshot: waits for its prerequisites, records the start, runs a Job, and records the Job's
+/// result. All names are deterministic, so a restarted operator finds the earlier work.
+/// <code>
+/// Pending ──► Running ──► Verifying ──► Done
+///                └──► Failed
+///
+/// Pending: a prerequisite is missing.  Verifying: the Job has ended; its result is awaited.
+/// </code>
+/// A KvSnapshot that a backup tool has restored goes to <see cref="SnapshotAdoption"/> instead.</summary>
+public sealed class SnapshotReconciler(
+    IKubernetesClient client, ISnapshotEvents events, OperatorDefaults defaults, TimeProvider clock)
+{
+    /// <summary>The polling interval for missing prerequisites and pending pods.</summary>
+    private static readonly TimeSpan Recheck = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan Soon = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan AtOnce = TimeSpan.FromMilliseconds(50);
+
+    private readonly SnapshotPrerequisites _obstacles = new(client);
+    private readonly DeletionWithFinalizer _removal = new(client, events, defaults, clock);
+    private readonly AutomaticRuns _runs = new(client, events);
+    private readonly SnapshotFolders _folders = new(client);
+    private readonly JobRunner _jobs = new(client, clock);
+    private readonly SnapshotStatusWriter _writer = new(client, events, clock);
+
+    /// <summary>Replaces the finalizer where the operator's permissions allow it. If null, the finalizer is used.
+    /// </summary>
+    public IDeletionWatch? Deletions { get; init; }
+
+    private SnapshotAdoption Adoption => field ??= new SnapshotAdoption(client, _writer, clock);
+
+    /// <summary>Whether the snapshot is finished, and its status and record are up to date.</summary>
+    public static bool IsSettled(V1KvSnapshot snapshot) =>
+        SnapshotReport.IsOver(snapshot) && snapshot.Status.ObservedGeneration == snapshot.Generation() &&
+        !SnapshotRecord.AwaitsAdoption(snapshot) && SnapshotRecord.UpdateOf(snapshot) is null;
+
+    public async Task<bool> NeedsFinalizerAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken) =>
+        snapshot.Spec.DeletionPolicy == SnapshotDeletion.Delete &&
+        (Deletions is null || await Deletions.NeedsFinalizersAsync(snapshot.Namespace() ?? "", cancellationToken));
+
+    /// <returns>The requeue delay; null for no requeue.</returns>
+    /// <exception cref="KubernetesException">The API server rejected a request; retry later.</exception>
+    public async Task<TimeSpan?> ReconcileAsync(string @namespace, string name, CancellationToken cancellationToken)
+    {
+        V1KvSnapshot? snapshot = await client.GetAsync<V1KvSnapshot>(name, @namespace, cancellationToken);
+        if (snapshot is null)
+            return null;
+        if (snapshot.DeletionTimestamp() is not null)
+            return await _removal.AdvanceAsync(snapshot, cancellationToken);
+        if (await KeepFinalizerAsync(snapshot, cancellationToken))
+            return AtOnce;
+        if (IsSettled(snapshot))
+            return null;
+
+        V1KvCluster? cluster = await client.GetAsync<V1KvCluster>(snapshot.Spec.Cluster, @namespace, cancellationToken);
+        var layout = new ClusterLayout(cluster ?? new V1KvCluster(), defaults);
+        if (SnapshotRecord.AwaitsAdoption(snapshot) || SnapshotAdoption.LooksRestored(snapshot, cluster))
+            return await Adoption.BeginAsync(snapshot, owner: null, cancellationToken);
+        if (SnapshotReport.IsOver(snapshot))
+        {
+            await RefreshAsync(snapshot, layout, cancellationToken);
+            return null;
+        }
+
+        if (snapshot.Status?.Restored == true)
+            return await Adoption.CheckFileAsync(snapshot, layout, cancellationToken);
+        if (cluster is not null && await _runs.RejectUnaskedAsync(snapshot, cluster, cancellationToken))
+            return AtOnce;
+        V1Job? job = await client.GetAsync<V1Job>(SnapshotNames.TakeJobOf(snapshot), @namespace, cancellationToken);
+        if (job is not null)
+            return await FollowAsync(snapshot, cluster, job, cancellationToken);
+
+        if (await _obstacles.FindAsync(snapshot, cluster, layout, cancellationToken) is not { } obstacle)
+            return await BeginAsync(snapshot, layout, cancellationToken);
+        return await AwaitAsync(snapshot, obstacle.Reason, obstacle.Message, cancellationToken);
+    }
+
+    /// <summary>Reports why the snapshot is pending. Fails it at its deadline, because it blocks later snapshots.
+    /// </summary>
+    private async Task<TimeSpan?> AwaitAsync(
+        V1KvSnapshot snapshot, string reason, string message, CancellationToken cancellationToken)
+    {
+        DateTime now = clock.GetUtcNow().UtcDateTime;
+        if (now - (SnapshotReport.SinceOf(snapshot) ?? now) < SnapshotJob.DeadlineOf(snapshot))
+        {
+            await _writer.ReportAsync(snapshot, SnapshotReport.Pending, reason, message, cancellationToken);
+            return Recheck;
+        }
+
+        await _writer.ReportAsync(
+            snapshot,
+            SnapshotReport.Failed,
+            "DeadlineExceeded",
+            $"The snapshot did not start in time. {message}",
+            cancellationToken);
+        return null;
+    }
+
+    /// <summary>Adds or removes the finalizer. It is needed only if the file is to be deleted with the KvSnapshot.
+    /// </summary>
+    private async Task<bool> KeepFinalizerAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken)
+    {
+        bool isWanted = await NeedsFinalizerAsync(snapshot, cancellationToken);
+        if (snapshot.HasFinalizer(SnapshotNames.Finalizer) == isWanted)
+            return false;
+        V1KvSnapshot changed = KubernetesJson.Clone(snapshot);
+        changed.Metadata.Finalizers ??= [];
+        if (isWanted)
+            changed.Metadata.Finalizers.Add(SnapshotNames.Finalizer);
+        else
+            changed.Metadata.Finalizers.Remove(SnapshotNames.Finalizer);
+        await client.PatchAsync(snapshot, changed, cancellationToken);
+        return true;
+    }
+
+    private async Task<TimeSpan?> BeginAsync(
+        V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken)
+    {
+        if (Deletions?.IsPending(snapshot) == true)
+            return Soon;
+        if (Deletions is not null
+            && await Deletions.Snapshots.FindJobAtAsync(snapshot, cancellationToken) is { } deleting)
+        {
+            string message = $"Waiting for the Job {deleting.Name()} to delete an earlier snapshot of this name.";
+            return await AwaitAsync(snapshot, "ForeignObject", message, cancellationToken);
+        }
+
+        if (snapshot.GetLabel(SnapshotNames.ScheduleLabel) is not null && ForeignBackups.IsUndecided(layout))
+            return Soon;
+
+        V1KvSnapshot? original = snapshot.Spec.CopyOf is { } name
+            ? await client.GetAsync<V1KvSnapshot>(name, snapshot.Namespace(), cancellationToken)
+            : null;
+        if (snapshot.Spec.CopyOf is not null && original is null)
+            return Soon;
+        string? location = original is null
+            ? await _folders.FindSeparateLocationAsync(snapshot, layout, cancellationToken)
+            : ScheduledCopies.LocationOf(snapshot, original);
+        if (original is not null)
+            original = await BucketCredentials.RenewAsync(client, original, reader: null, cancellationToken);
+        DestinationState destination = await DestinationState.ReadAsync(
+            client,
+            new(layout, snapshot.Spec.Destination) { ServiceAccountName = snapshot.Spec.ServiceAccountName },
+            cancellationToken);
+        DateTime? begun = snapshot.Status?.StartedAt;
+        string running = $"The Job {SnapshotNames.TakeJobOf(snapshot)} is taking the snapshot.";
+        snapshot = await _writer.ReportAsync(
+            snapshot, SnapshotReport.Running, "Running", running, cancellationToken, status =>
+            {
+                status.ClusterId = original is null ? layout.Cluster.Status.ClusterId : original.Status.ClusterId;
+                status.Location ??= location;
+                status.AccessHash = destination.AccessHash;
+                status.Recipients = original?.Spec.Destination.Encryption?.Recipients ?? original?.Status.Recipients;
+            });
+        V1Job job = original is null
+            ? SnapshotJob.Take(snapshot, layout)
+            : SnapshotJob.Copy(snapshot, original, layout);
+        if (await _jobs.TryStartAsync(job, snapshot, layout, cancellationToken) is not { } refusal)
+            return Recheck;
+
+        snapshot.Status.StartedAt = begun; // there is no Job
+        return await AwaitAsync(snapshot, "NotAllowed", refusal, cancellationToken);
+    }
+
+    private async Task<TimeSpan?> FollowAsync(
+        V1KvSnapshot snapshot, V1KvCluster? cluster, V1Job job, CancellationToken cancellationToken)
+    {
+        if (!job.IsOwnedBy(snapshot))
+        {
+            string message = $"The Job {job.Name()} already exists and does not belong to this snapshot. Delete it.";
+            return await AwaitAsync(snapshot, "ForeignObject", message, cancellationToken);
+        }
+
+        JobResult answer = await _jobs.ReadAsync(job, cancellationToken);
+        if (answer.Revision is not null)
+        {
+            await FinishAsync(snapshot, answer, cancellationToken);
+            if (answer.LingeringPod is not null)
+                await client.DeleteAsync(job, "Background", cancellationToken); // Its sidecar would hold the volume.
+            return null;
+        }
+
+        if (cluster is not null && await _jobs.DropIfStuckAsync(job, answer, new(cluster, defaults), cancellationToken))
+            return Soon;
+        if (answer.OtherOwner is { } owner)
+            return await ResolveCollisionAsync(snapshot, cluster, job, owner, cancellationToken);
+        string? trouble = answer.Trouble ?? (answer.HasPods ? null : snapshot.Status?.JobProblem);
+        if (await _jobs.EndIfLateAsync(job, answer, SnapshotJob.DeadlineOf(snapshot), cancellationToken) is { } failed)
+        {
+            string reason = failed.Reason == "DeadlineExceeded" ? "DeadlineExceeded" : "JobFailed";
+            string why = trouble ?? failed.Message ?? "its Job reported no reason";
+            await _writer.ReportAsync(
+                snapshot, SnapshotReport.Failed, reason, $"The snapshot failed: {why}", cancellationToken);
+            return null;
+        }
+
+        if (!JobConditions.IsComplete(job))
+        {
+            string message = trouble is not null
+                ? SnapshotReport.Troubled(job, trouble)
+                : $"The Job {job.Name()} is taking the snapshot.";
+            await _writer.ReportAsync(
+                snapshot, SnapshotReport.Running, "Running", message, cancellationToken,
+                status => status.JobProblem = trouble);
+            await _jobs.RetryAsync(answer, cancellationToken);
+            return Recheck;
+        }
+
+        await _writer.ReportAsync(
+            snapshot, SnapshotReport.Verifying, "Verifying", "The Job has finished. Waiting for its result.",
+            cancellationToken);
+        if (!answer.HasPods)
+        {
+            // The result was lost with the Job's pods. A new Job will find the existing snapshot.
+            await client.DeleteAsync(job, "Background", cancellationToken);
+        }
+
+        return Soon;
+    }
+
+    /// <summary>A Job compares a copy only with the original's label, which can be replaced together with the file.
+    /// </summary>
+    private async Task FinishAsync(V1KvSnapshot snapshot, JobResult answer, CancellationToken cancellationToken)
+    {
+        V1KvSnapshot? original = snapshot.Spec.CopyOf is { } name
+            ? await client.GetAsync<V1KvSnapshot>(name, snapshot.Namespace(), cancellationToken)
+            : null;
+        if (original?.Status?.Sha256 is { Length: > 0 } expected && answer.Sha256 != expected)
+        {
+            string message = $"The snapshot failed: the file of {original.Name()} was replaced. It has the SHA-256 " +
+                $"{answer.Sha256} instead of {expected}. Delete this copy's file, and take a new snapshot.";
+            await _writer.ReportAsync(snapshot, SnapshotReport.Failed, "JobFailed", message, cancellationToken);
+            return;
+        }
+
+        string done = $"The snapshot of revision {answer.Revision} is stored and verified.";
+        await _writer.FinishAsync(snapshot, answer, done, cancellationToken);
+    }
+
+    /// <summary>The Job has found another owner's file at the location, so retrying it would not help.</summary>
+    private async Task<TimeSpan?> ResolveCollisionAsync(
+        V1KvSnapshot snapshot, V1KvCluster? cluster, V1Job job, string owner, CancellationToken cancellationToken)
+    {
+        if (SnapshotAdoption.OwnsExistingFile(snapshot, cluster))
+        {
+            await Adoption.BeginAsync(snapshot, owner, cancellationToken);
+        }
+        else
+        {
+            string message = $"The snapshot failed: the file {SnapshotStorage.Of(snapshot).Location} already exists, " +
+                "and is kept. To take a new snapshot, use another name. To use the existing file, annotate this " +
+                $"KvSnapshot with {SnapshotNames.UseExistingFile}=true.";
+            await _writer.ReportAsync(snapshot, SnapshotReport.Failed, "JobFailed", message, cancellationToken);
+        }
+
+        await client.DeleteAsync(job, "Background", cancellationToken);
+        return AtOnce;
+    }
+
+    /// <summary>Updates a finished snapshot after a change of its spec, and completes one of an earlier release.
+    /// </summary>
+    private async Task RefreshAsync(V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken)
+    {
+        KvSnapshotStatus status = SnapshotReport.Make(
+            snapshot,
+            snapshot.Status.Phase!,
+            SnapshotReport.ReasonOf(snapshot) ?? "Verified",
+            snapshot.Status.Message ?? "",
+            clock.GetUtcNow());
+        if (SnapshotLineage.IsOf(snapshot, layout))
+            status.ClusterId ??= layout.Cluster.Status?.ClusterId;
+        await _writer.WriteAsync(snapshot, status, cancellationToken);
+    }
+}

@@ -1,0 +1,108 @@
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Operator.Access.Certificates;
+using Kv.Operator.Access.Credentials;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Members;
+
+namespace Kv.Operator.Clusters.Adoption;
+
+/// <summary>Finds what would stall an adoption or cut off etcd's clients, before the first member is added.</summary>
+internal sealed class AdoptionPreflight(IKubernetesClient client, ClusterLayout layout)
+{
+    private readonly List<(Obstacle Kind, string Text)> _found = [];
+
+    /// <param name="members">etcd's member list; empty if no member returned it.</param>
+    /// <param name="token">A token that etcd has issued; null if the operator needed none.</param>
+    public async Task<List<(Obstacle Kind, string Text)>> RunAsync(
+        MemberListItem[] members, MemberReport[] reports, string? token, CancellationToken cancellationToken)
+    {
+        CheckMembers(members, reports);
+        CheckData(reports);
+        await CheckTokensAsync(token, cancellationToken);
+        foreach (string name in ServiceAliases.Of(layout))
+        {
+            if (await client.GetAsync<V1Service>(name, layout.Namespace, cancellationToken) is { } service)
+                Mismatch(ServiceAliases.ObstacleOf(service, layout));
+        }
+
+        string[] urls = [.. members.SelectMany(line => line.ClientUrls)];
+        if (ServiceAliases.Of(layout).Count > 0 && urls.Length > 0 &&
+            !urls.Any(url => url.StartsWith($"{layout.ClientScheme}:", StringComparison.Ordinal)))
+        {
+            Mismatch($"etcd's clients connect to {urls[0]}, so they could not use the aliases. " +
+                $"Recreate this KvCluster {(layout.HasClientTls ? "without" : "with")} spec.tls.client.");
+        }
+
+        return _found;
+    }
+
+    private void CheckMembers(MemberListItem[] members, MemberReport[] reports)
+    {
+        foreach (MemberListItem line in members)
+        {
+            string name = $"{line.Name} ({line.Id:x})".TrimStart();
+            if (line.IsLearner)
+            {
+                Mismatch($"The etcd member {name} is a learner, and etcd allows only one. Promote or remove it.");
+            }
+            else if (reports.All(report => report.Answer.Id != line.Id))
+            {
+                _found.Add((Obstacle.EtcdUnreachable,
+                    $"The etcd member {name} is unhealthy, or the operator cannot reach it. Repair the member, or " +
+                    "add its client URL to spec.bootstrap.fromEtcd.endpoints."));
+            }
+
+            if (Uri.TryCreate(line.PeerUrl, UriKind.Absolute, out Uri? url) && url.Host is "localhost" or "0.0.0.0")
+            {
+                Mismatch($"No pod can reach the peer URL {line.PeerUrl}. Make etcd listen on another address, and " +
+                    $"run: etcdctl member update {line.Id:x} --peer-urls=URL");
+            }
+        }
+    }
+
+    private void CheckData(MemberReport[] reports)
+    {
+        if (reports.Any(report => report.HasAlarms))
+            Mismatch("etcd has an active alarm. Remove its cause, and run: etcdctl alarm disarm");
+        long bytes = reports.Select(report => report.Answer.StoreBytes).DefaultIfEmpty().Max();
+        if (bytes >= layout.QuotaBytes)
+        {
+            Mismatch($"etcd's database has {bytes >> 20} MiB, but the quota here is {layout.QuotaBytes >> 20} MiB. " +
+                "Raise spec.storage.size or spec.storage.quota, or compact and defragment etcd.");
+        }
+
+        Version? runs = VersionSteps.OfImage(layout.Images.ForMembers) is { } tag ? Releases.EtcdVersionOf(tag) : null;
+        Version? cluster = reports.Max(report => VersionSteps.Parse(report.Answer.ClusterVersion));
+        if (runs is not null && cluster is not null && VersionSteps.IsLater(cluster, runs))
+            Mismatch($"A member that reports {runs} cannot join a cluster of version {cluster}. Raise spec.version.");
+    }
+
+    private async Task CheckTokensAsync(string? token, CancellationToken cancellationToken)
+    {
+        string? method = token is null ? null : JwtCheck.MethodOf(token);
+        if (layout.Spec.Auth?.Jwt is not { } jwt)
+        {
+            if (method is not null)
+                Mismatch($"etcd issues JWTs ({method}), which new members must accept. Name its key in spec.auth.jwt.");
+            return;
+        }
+
+        V1Secret? secret = await client.GetAsync<V1Secret>(jwt.SecretName, layout.Namespace, cancellationToken);
+        if (secret?.Data is not { } data || !data.TryGetValue(jwt.Key, out byte[]? key))
+            Mismatch($"The Secret {jwt.SecretName} in spec.auth.jwt does not exist, or has no key {jwt.Key}.");
+        else if (token is not null && method is null)
+            Mismatch("etcd issues simple tokens. Remove spec.auth.jwt until the adoption is complete.");
+        else if (method is not null && method != jwt.SignMethod)
+            Mismatch($"etcd signs its tokens with {method}. Set spec.auth.jwt.signMethod to that.");
+        else if (token is not null && !JwtCheck.MayHaveSigned(key, token))
+            Mismatch($"etcd signs its tokens with another key than {jwt.Key} in the Secret {jwt.SecretName}.");
+    }
+
+    private void Mismatch(string? text)
+    {
+        if (text is not null)
+            _found.Add((Obstacle.EtcdMismatch, text));
+    }
+}

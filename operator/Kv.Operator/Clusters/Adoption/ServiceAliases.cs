@@ -1,0 +1,122 @@
+using System.Collections.Concurrent;
+using System.Text.Json.Nodes;
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Recording;
+using Kv.Operator.Resources.Networking;
+
+namespace Kv.Operator.Clusters.Adoption;
+
+/// <summary>Reconciles the Services in <c>spec.clientService.aliases</c>. A missing Service is created. An existing
+/// Service only gets a new selector, so that it keeps its IP address. Such a Service is never deleted: when the spec
+/// stops listing it, its original selector is restored.</summary>
+internal sealed class ServiceAliases(IKubernetesClient client)
+{
+    private const string FormerSelector = "kvoperator.io/former-selector";
+    private const string MemoryKey = "aliases";
+
+    public static IList<string> Of(ClusterLayout layout) => layout.Spec.ClientService?.Aliases ?? [];
+
+    /// <summary>Why a Service cannot be taken over; null if it can.</summary>
+    public static string? ObstacleOf(V1Service service, ClusterLayout layout)
+    {
+        string name = service.Name();
+        if (name == layout.ClientService || name == layout.PeerService)
+            return $"Remove {name} from spec.clientService.aliases: it is the cluster's own Service.";
+        if (service.GetAnnotation(Names.HandOverTo) != layout.Name)
+        {
+            return $"The Service {name} in spec.clientService.aliases already exists. To hand it over, run: " +
+                $"kubectl annotate service {name} {Names.HandOverTo}={layout.Name} --field-manager=kv-admin";
+        }
+
+        if (service.Spec.ClusterIP == "None" && layout.IsAdopting)
+        {
+            return $"The Service {name} is headless, so the etcd members may need it to find each other. " +
+                "Add it to spec.clientService.aliases after the adoption.";
+        }
+
+        return service.Spec.Type != "ExternalName" && service.Spec.Ports?.Any(LeadsToClientPort) == true
+            ? null
+            : $"No port of the Service {name} has the targetPort {ClusterLayout.ClientPort} or client.";
+    }
+
+    /// <returns>Whether all aliases lead to the cluster's members.</returns>
+    /// <exception cref="ObstacleException">A Service cannot be taken over.</exception>
+    public async Task<bool> KeepAsync(
+        ClusterLayout layout, ConcurrentDictionary<string, string> applied, CancellationToken cancellationToken)
+    {
+        IList<string> names = Of(layout);
+        string listed = string.Join(',', names);
+
+        // After an operator restart nothing is cached, so this also catches changes made while it was down.
+        if (applied.GetValueOrDefault(MemoryKey) != listed)
+        {
+            await ReleaseOthersAsync(layout, cancellationToken);
+            applied[MemoryKey] = listed;
+        }
+
+        // Clients stay with etcd until all new members can serve them.
+        if (layout.IsAdopting && layout.Cluster.Status.Adoption?.Phase is null or AdoptionReport.Joining)
+            return names.Count == 0;
+        foreach (string name in names)
+            await TakeAsync(layout, name, cancellationToken);
+        return true;
+    }
+
+    private static bool LeadsToClientPort(V1ServicePort port) =>
+        KubernetesJson.SerializeToNode(port)["targetPort"]?.ToString() is "client" or "2379";
+
+    private async Task TakeAsync(ClusterLayout layout, string name, CancellationToken cancellationToken)
+    {
+        V1Service wanted = SharedObjects.ClientService(layout);
+        V1Service? found = await client.GetAsync<V1Service>(name, layout.Namespace, cancellationToken);
+        if (found is null)
+        {
+            (wanted.Metadata, wanted.Spec.Type) = (layout.OwnedMetadata(name), nameof(ServiceKind.ClusterIP));
+            wanted.SetAnnotation(Names.HandOverTo, layout.Name);
+            await client.CreateAsync(wanted, cancellationToken);
+            return;
+        }
+
+        if (ObstacleOf(found, layout) is { } obstacle)
+            throw new ObstacleException(Obstacle.ForeignObject, obstacle);
+        IDictionary<string, string> selector = found.Spec.Selector ?? new Dictionary<string, string>();
+        if (selector.ToHashSet().SetEquals(wanted.Spec.Selector!) && found.GetLabel(Names.Cluster) == layout.Name)
+            return;
+        V1Service changed = KubernetesJson.Clone(found);
+        if (found.GetAnnotation(FormerSelector) is null && !found.IsOwnedBy(layout.Cluster))
+            changed.SetAnnotation(FormerSelector, KubernetesJson.SerializeToNode(selector).ToJsonString());
+
+        // With the label, the operator notices at once if Helm puts its own selector back.
+        (changed.Metadata.Labels ??= new Dictionary<string, string>())[Names.Cluster] = layout.Name;
+        changed.Spec.Selector = wanted.Spec.Selector;
+        await client.PatchAsync(found, changed, cancellationToken);
+    }
+
+    private async Task ReleaseOthersAsync(ClusterLayout layout, CancellationToken cancellationToken)
+    {
+        IList<V1Service> all =
+            await client.ListAsync<V1Service>(layout.Namespace, $"{Names.Cluster}={layout.Name}", cancellationToken);
+        foreach (V1Service service in all.Where(each => each.GetAnnotation(Names.HandOverTo) == layout.Name)
+            .ExceptBy([layout.ClientService, layout.PeerService, .. Of(layout)], each => each.Name()))
+        {
+            if (service.GetAnnotation(FormerSelector) is { } former)
+            {
+                V1Service changed = KubernetesJson.Clone(service);
+                changed.Spec.Selector =
+                    JsonNode.Parse(former)!.AsObject().ToDictionary(each => each.Key, each => (string)each.Value!);
+                changed.Metadata.Annotations!.Remove(FormerSelector);
+                changed.Metadata.Labels!.Remove(Names.Cluster);
+                await client.PatchAsync(service, changed, cancellationToken);
+            }
+            else if (service.IsOwnedBy(layout.Cluster))
+            {
+                await client.DeleteAsync(service, cancellationToken);
+            }
+        }
+    }
+}

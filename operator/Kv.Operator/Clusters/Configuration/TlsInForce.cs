@@ -1,0 +1,72 @@
+using Kv.Operator.Api;
+using Kv.Operator.Clusters.Model;
+
+namespace Kv.Operator.Clusters.Configuration;
+
+/// <summary>Computes the TLS settings in effect from spec.tls and status.tls. They lag behind the spec, because a
+/// change takes several steps, which <see cref="Clusters.Planning.Rules.TlsRules"/> describes.</summary>
+internal static class TlsInForce
+{
+    /// <summary>The state that the spec asks for.</summary>
+    public static TlsRecord Wanted(KvClusterSpec spec) => new(
+        new TlsState(spec.Tls?.Client switch
+        {
+            null => TlsMode.Plain,
+            { AllowPlainText: true } => TlsMode.TlsPreferred,
+            _ => TlsMode.Tls,
+        }),
+        new TlsState(spec.Tls?.Peer is null ? TlsMode.Plain : TlsMode.Tls));
+
+    /// <summary>Null until the cluster has formed.</summary>
+    public static TlsRecord? Recorded(KvClusterStatus? status) =>
+        status?.Tls is { Client: { } client, Peer: { } peer } ? new TlsRecord(Read(client), Read(peer)) : null;
+
+    public static KvPortStatus Write(TlsState state) => new()
+    {
+        Mode = state.Mode.ToString(),
+        IssuerStep = state.Step == IssuerStep.None ? null : state.Step.ToString(),
+    };
+
+    /// <summary>The settings for which certificates are kept in the given state; null if there are none.</summary>
+    public static TlsSpec? Settings(V1KvCluster cluster, TlsRecord state)
+    {
+        (TlsSpec? wanted, TlsSpec? before) = (cluster.Spec.Tls, cluster.Status?.Tls?.Settings);
+        var settings = new TlsSpec
+        {
+            Client = Choose(wanted?.Client, before?.Client, state.Client, HasNewIssuer(cluster, TlsPort.Client)),
+            Peer = Choose(wanted?.Peer, before?.Peer, state.Peer, HasNewIssuer(cluster, TlsPort.Peer)),
+        };
+        return settings is { Client: null, Peer: null } ? null : settings;
+    }
+
+    public static bool HasNewIssuer(V1KvCluster cluster, TlsPort port) =>
+        SourceOf(cluster.Spec.Tls, port) is { } wanted && SourceOf(cluster.Status?.Tls?.Settings, port) is { } before &&
+        wanted != before;
+
+    private static T? Choose<T>(T? wanted, T? before, TlsState state, bool hasNewIssuer)
+        where T : class
+    {
+        if (wanted is null)
+            return state.HasCertificates ? before : null;
+        return hasNewIssuer && state.UsesTls && state.Step != IssuerStep.Trusting ? before : wanted;
+    }
+
+    private static string? SourceOf(TlsSpec? tls, TlsPort port) => (port, tls) switch
+    {
+        (TlsPort.Client, { Client: { } side }) => SourceOf(side.Issuer, side.SecretName, side.IssuerRef),
+        (TlsPort.Peer, { Peer: { } side }) => SourceOf(side.Issuer, side.SecretName, side.IssuerRef),
+        _ => null,
+    };
+
+    private static string SourceOf(CertificateIssuer issuer, string? secret, IssuerReference? reference) =>
+        issuer switch
+        {
+            CertificateIssuer.Secret => $"Secret {secret}",
+            CertificateIssuer.CertManager => $"{reference?.Kind} {reference?.Name}",
+            _ => "",
+        };
+
+    private static TlsState Read(KvPortStatus port) => new(
+        Enum.TryParse(port.Mode, out TlsMode mode) ? mode : TlsMode.TlsPreferred,
+        Enum.TryParse(port.IssuerStep, out IssuerStep step) ? step : IssuerStep.None);
+}

@@ -1,0 +1,34 @@
+using System.Globalization;
+using Kv.Operator.Api;
+
+namespace Kv.Operator.Clusters.Model;
+
+/// <summary>A moment in an archive, as <c>kv-node archive restore</c> takes it. Without a time, revision or key, it is
+/// the latest.</summary>
+public sealed record ArchiveTarget
+{
+    public string? Time { get; init; }
+
+    public string? Revision { get; init; }
+
+    public string? DeletedKey { get; init; }
+
+    public string? Timeline { get; init; }
+
+    public static ArchiveTarget Of(ArchiveOrigin moment) => new()
+    {
+        Time = moment.Time,
+        Revision = moment.Revision?.ToString(CultureInfo.InvariantCulture),
+        DeletedKey = moment.BeforeDeletionOf,
+        Timeline = moment.Timeline?.ToString(CultureInfo.InvariantCulture),
+    };
+
+    /// <summary>The flags for the container. Dollar signs are escaped: Kubernetes would expand <c>$(NAME)</c> in a key,
+    /// and an error message could then reveal a Secret.</summary>
+    public IEnumerable<string> Flags() => new (string Flag, string? Value)[]
+        {
+            ("to-time", Time), ("to-revision", Revision), ("before-deletion-of", DeletedKey), ("timeline", Timeline),
+        }
+        .Where(each => each.Value is not null)
+        .Select(each => $"--{each.Flag}={each.Value!.Replace("$", "$$", StringComparison.Ordinal)}");
+}

@@ -1,0 +1,95 @@
+namespace Kv.Operator.Clusters.Model;
+
+/// <summary>The planner's timeouts, intervals and retry limits. A member that is starting or catching up may exceed
+/// them while it makes progress; see <see cref="ObservedPod.IsAdvancing"/>.</summary>
+public sealed record PlanTimeouts
+{
+    /// <summary>The polling interval while an operation is in progress.</summary>
+    public TimeSpan Recheck { get; init; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>A member that does not serve for this long is restarted. The delay lets the kubelet try first.
+    /// </summary>
+    public TimeSpan SilentBeforeRestart { get; init; } = TimeSpan.FromMinutes(2);
+
+    /// <summary>The delay between a member's first and second restart. It doubles with each further restart.</summary>
+    public TimeSpan BetweenRestarts { get; init; } = TimeSpan.FromMinutes(2);
+
+    /// <summary>A member is replaced after this many unsuccessful restarts.</summary>
+    public int RestartsMax { get; init; } = 3;
+
+    /// <summary>After this many container restarts, a member's data is presumed bad, provided that its template works
+    /// on another member.</summary>
+    public int CrashesMax { get; init; } = 5;
+
+    /// <summary>A learner that has not caught up within this time is removed, because it blocks other repairs.
+    /// </summary>
+    public TimeSpan LearnerDeadline { get; init; } = TimeSpan.FromMinutes(30);
+
+    /// <summary>A rolling update stops if an updated pod is not healthy within this time.</summary>
+    public TimeSpan RollDeadline { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>How long a pod must meet errors before its template is blamed. The kubelet tries twice meanwhile.
+    /// </summary>
+    public TimeSpan FailingBeforeChange { get; init; } = TimeSpan.FromSeconds(20);
+
+    /// <summary>How long a member must lack its image before an upgrade hurries. A registry may fail for a moment.
+    /// </summary>
+    public TimeSpan ImageMissingFor { get; init; } = TimeSpan.FromMinutes(1);
+
+    /// <summary>The delay before a failed template is tried again. It grows fourfold with each attempt.</summary>
+    public TimeSpan BetweenRollouts { get; init; } = TimeSpan.FromMinutes(5);
+
+    /// <summary>The delay before a rollout asks the API server again for a pod that it has refused. It spans several
+    /// passes, so that the rules behind the rollout get their turn.</summary>
+    public TimeSpan BetweenRefusals { get; init; } = TimeSpan.FromSeconds(25);
+
+    /// <summary>The pause before a member whose old settings cannot work tries the failed new ones again.</summary>
+    public TimeSpan BetweenTriesWithoutWayBack { get; init; } = TimeSpan.FromMinutes(1);
+
+    /// <summary>How long a restarted member must be ready before the next one is restarted.</summary>
+    public TimeSpan StableBeforeNext { get; init; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>A loss of quorum shorter than this is treated as transient.</summary>
+    public TimeSpan QuorumLostAfter { get; init; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>The interval between attempts to free space in a full database whose keys have not changed.</summary>
+    public TimeSpan BetweenSpaceRecoveries { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>The shortest interval between compactions of a full database in which keys are deleted.</summary>
+    public TimeSpan AfterDeletions { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long an unsafe placement must be stable before a member is moved. Allows for a drain.</summary>
+    public TimeSpan MoveAfter { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>A move is cancelled if its new pod has not started within this time.</summary>
+    public TimeSpan MoveStartDeadline { get; init; } = TimeSpan.FromMinutes(5);
+
+    /// <summary>The retry delay after a cancelled move.</summary>
+    public TimeSpan BetweenMoves { get; init; } = TimeSpan.FromHours(6);
+
+    /// <summary>The retry delay after a failed compaction. Other actions continue meanwhile.</summary>
+    public TimeSpan BetweenCompactions { get; init; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>The retry delay after a failed pre-upgrade snapshot.</summary>
+    public TimeSpan BetweenUpgradeSnapshots { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>The minimum interval between defragmentations of one member.</summary>
+    public TimeSpan BetweenDefragmentations { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>How long a member's node may be down before the member is replaced. Allows for a reboot.</summary>
+    public TimeSpan NodeTimeout { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>How long pods and clients get to load a changed Secret, and how long clients must have stopped using
+    /// TLS or plain text before it is refused.</summary>
+    public TimeSpan TrustSettling { get; init; } = TimeSpan.FromMinutes(5);
+
+    /// <summary>A cluster that has no quorum this long after its sleep is reported like any other.</summary>
+    public TimeSpan WakeDeadline { get; init; } = TimeSpan.FromMinutes(5);
+
+    /// <summary>A restore gives the old cluster back if the new member has not started this long after the switch
+    /// began. A member that runs gets four times as long, to load a large database.</summary>
+    public TimeSpan SwitchDeadline { get; init; } = TimeSpan.FromMinutes(5);
+
+    /// <summary>How long the kubelet gets to expand a mounted file system before the pod is restarted.</summary>
+    public TimeSpan OnlineResizeTimeout { get; init; } = TimeSpan.FromMinutes(5);
+}

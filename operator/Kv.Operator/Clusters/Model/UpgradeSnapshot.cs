@@ -1,0 +1,50 @@
+namespace Kv.Operator.Clusters.Model;
+
+/// <summary>The progress of the pre-upgrade snapshot.</summary>
+public enum UpgradeSnapshotStep
+{
+    /// <summary>The snapshot was requested; no member has been upgraded yet.</summary>
+    Taking,
+
+    /// <summary>The snapshot was verified, so the upgrade may proceed.</summary>
+    Verified,
+
+    /// <summary>No destination is configured, or a member needs the new image and no snapshot can be taken.</summary>
+    Skipped,
+}
+
+/// <summary>The record of a pre-upgrade snapshot, saved before the KvSnapshot is created.</summary>
+/// <param name="From">The image being upgraded from, which identifies the upgrade.</param>
+/// <param name="Name">The KvSnapshot's name.</param>
+/// <param name="Attempt">The attempt number, starting at 1.</param>
+/// <param name="At">The request time. The KvSnapshot carries it too, which distinguishes it from those of other
+/// upgrades.</param>
+public sealed record UpgradeSnapshot(string From, string Name, int Attempt, DateTimeOffset At)
+{
+    public UpgradeSnapshotStep Step { get; init; }
+}
+
+/// <summary>The observed state of the pre-upgrade KvSnapshot.</summary>
+/// <param name="IsOurs">Whether the operator created it for this upgrade.</param>
+public sealed record ObservedUpgradeSnapshot(bool IsOurs)
+{
+    /// <summary>Whether the snapshot is complete and verified.</summary>
+    public bool IsGood { get; init; }
+
+    /// <summary>The UID of the observed object.</summary>
+    public string Uid { get; init; } = "";
+
+    public string Version { get; init; } = "";
+
+    /// <summary>Whether the snapshot has not started and its destination no longer matches the spec.</summary>
+    public bool HasOutdatedDestination { get; init; }
+
+    /// <summary>When the snapshot succeeded or failed; null while it is unfinished.</summary>
+    public DateTimeOffset? EndedAt { get; init; }
+
+    /// <summary>Why the snapshot is waiting or has failed; empty if no problem is known.</summary>
+    public string Trouble { get; init; } = "";
+
+    /// <summary>Whether the kubelet cannot get the image of its Job.</summary>
+    public bool LacksImage { get; init; }
+}

@@ -1,0 +1,99 @@
+using System.Text.RegularExpressions;
+
+namespace Kv.Operator.Clusters.Model;
+
+/// <summary>The supported kv-node versions and upgrade paths. A newer minor version may write data that an older one
+/// cannot read. So upgrades go one minor version at a time, and a downgrade by one is allowed only while the older
+/// version supports the storage version. A release counts as its etcd version; see <see cref="Releases"/>.</summary>
+public static partial class VersionSteps
+{
+    /// <summary>The storage version assumed if a member reports none, as with etcd 3.5.</summary>
+    private static readonly Version DefaultStorageVersion = new(3, 5, 0);
+
+    /// <summary>Minor versions, the oldest first.</summary>
+    public static IReadOnlyList<Version> Known { get; } = [new(3, 6), new(3, 7)];
+
+    /// <summary>Returns null unless the text is a major.minor.patch version.</summary>
+    public static Version? Parse(string? text) =>
+        text is not null && Form().Match(text) is { Success: true } match &&
+        Version.TryParse(match.Groups[1].Value, out Version? version)
+            ? version
+            : null;
+
+    /// <summary>The version in an image's tag; null if the tag is not a version.</summary>
+    public static Version? OfImage(string image)
+    {
+        string name = image.Split('@')[0];
+        int colon = name.LastIndexOf(':');
+        return colon > name.LastIndexOf('/') ? Parse(name[(colon + 1)..]) : null;
+    }
+
+    /// <summary>Whether two images have the same version tag, regardless of repository.</summary>
+    public static bool HaveSameVersionTag(string one, string other) =>
+        OfImage(one) is not null && OfImage(other) is not null && NameOf(one) == NameOf(other);
+
+    /// <summary>The image's tag, or the start of its digest, in a form that is valid in object names.</summary>
+    public static string NameOf(string image)
+    {
+        const int NameMax = 60;
+        const int DigestMax = 12;
+        string[] parts = image.Split('@');
+        int colon = parts[0].LastIndexOf(':');
+        string name = parts switch
+        {
+            _ when colon > parts[0].LastIndexOf('/') => parts[0][(colon + 1)..],
+            [_, { } digest] => digest[(digest.IndexOf(':') + 1)..],
+            _ => "latest",
+        };
+        if (parts.Length > 1 && OfImage(image) is null && name.Length > DigestMax)
+            name = name[..DigestMax];
+        string plain = NotInNames().Replace(name.ToLowerInvariant(), "-");
+        string trimmed = plain[..Math.Min(NameMax, plain.Length)].Trim('-', '.');
+        return OfImage(image) is not null ? trimmed.TrimStart('v') : trimmed.Length == 0 ? "image" : trimmed;
+    }
+
+    /// <summary>Why a version change is refused; null if it is allowed.</summary>
+    /// <param name="from">The lowest etcd version among the members; null if unknown.</param>
+    /// <param name="image">The target image.</param>
+    /// <param name="data">The storage version; null if not reported.</param>
+    public static string? Refusal(Version? from, string image, Version? data)
+    {
+        if (OfImage(image) is not { } tag)
+            return $"The tag of the image {image} is not a version. Use a tag such as {Releases.Current}.";
+        if (Releases.EtcdVersionOf(tag) is not { } to)
+        {
+            string releases = string.Join(", ", Releases.Known.Select(each => each.Release));
+            return $"This operator does not support release {tag} (supported: {releases}). Upgrade the operator first.";
+        }
+
+        if (!Known.Any(known => IsOf(to, known)))
+        {
+            string known = string.Join(", ", Known.Select(each => each.ToString(fieldCount: 2)));
+            return $"This operator does not support version {to} (supported: {known}).";
+        }
+
+        if (from is null || IsOf(to, from))
+            return null;
+        bool isNeighbour = to.Major == from.Major && Math.Abs(to.Minor - from.Minor) == 1;
+        if (!isNeighbour)
+            return $"Cannot go from version {from} to {to}: change by one minor version at a time.";
+        Version kept = data ?? DefaultStorageVersion;
+        bool isTooOld = to.Major < kept.Major || (to.Major == kept.Major && to.Minor < kept.Minor);
+        return isTooOld ? $"Cannot downgrade to {to}: the data already has storage version {kept}." : null;
+    }
+
+    /// <summary>Compares only the major and minor versions.</summary>
+    internal static bool IsLater(Version version, Version other) =>
+        version.Major > other.Major || (version.Major == other.Major && version.Minor > other.Minor);
+
+    internal static bool IsOf(Version version, Version minor) =>
+        version.Major == minor.Major && version.Minor == minor.Minor;
+
+    [GeneratedRegex(@"^v?([0-9]{1,5}\.[0-9]{1,5}\.[0-9]{1,5})([-+][0-9A-Za-z.+_-]*)?$", RegexOptions.CultureInvariant)]
+    private static partial Regex Form();
+
+    /// <summary>Matches the characters to replace for an object name, including dots that are not between letters or
+    /// digits.</summary>
+    [GeneratedRegex(@"[^a-z0-9.]|(?<![a-z0-9])\.|\.(?![a-z0-9])", RegexOptions.CultureInvariant)]
+    private static partial Regex NotInNames();
+}

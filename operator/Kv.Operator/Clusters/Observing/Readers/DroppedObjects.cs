@@ -1,0 +1,48 @@
+using k8s.Models;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Resources.MemberPods;
+
+namespace Kv.Operator.Clusters.Observing.Readers;
+
+/// <summary>Finds out whether a pod waits for something that only its old settings name. Deployment tools delete a
+/// Secret or a ConfigMap as soon as the spec has stopped naming it, and registries delete old images. The operator may
+/// not read ConfigMaps or registries, so it looks for the name in the kubelet's error.</summary>
+internal static class DroppedObjects
+{
+    public static ObservedPod Explain(ObservedPod observed, V1Pod pod, ClusterLayout layout, DesiredCluster desired)
+    {
+        bool isOutdated = desired.Problem is null && observed.Template != desired.Template;
+        if (!isOutdated || observed.ReadySince is not null || observed.ProblemText.Length == 0)
+            return observed;
+
+        V1Pod wanted = MemberPod.Build(layout, observed.Member, PodStart.Resume, "", isServing: false);
+        IEnumerable<string> dropped = MentionsOf(pod.Spec).Except(MentionsOf(wanted.Spec));
+        return observed with
+        {
+            AwaitsDroppedObject = dropped.Any(text => observed.ProblemText.Contains(text, StringComparison.Ordinal)),
+        };
+    }
+
+    /// <summary>The words with which an error would name each thing that the pod needs.</summary>
+    private static IEnumerable<string> MentionsOf(V1PodSpec pod)
+    {
+        V1Container[] containers = [.. pod.Containers, .. pod.InitContainers ?? []];
+        IEnumerable<string?> objects = (pod.Volumes ?? []).SelectMany(NamesIn).Concat(containers.SelectMany(NamesIn));
+        return objects.OfType<string>().Select(name => $"\"{name}\" not found")
+            .Concat(containers.Select(container => $"{container.Image} cannot be pulled"));
+    }
+
+    private static IEnumerable<string?> NamesIn(V1Volume volume) =>
+    [
+        volume.Secret?.SecretName, volume.ConfigMap?.Name, volume.PersistentVolumeClaim?.ClaimName,
+        .. (volume.Projected?.Sources ?? []).Select(source => source.Secret?.Name ?? source.ConfigMap?.Name),
+    ];
+
+    private static IEnumerable<string?> NamesIn(V1Container container) =>
+    [
+        .. (container.Env ?? [])
+            .Select(variable => variable.ValueFrom?.SecretKeyRef?.Name ?? variable.ValueFrom?.ConfigMapKeyRef?.Name),
+        .. (container.EnvFrom ?? []).Select(source => source.SecretRef?.Name ?? source.ConfigMapRef?.Name),
+    ];
+}

@@ -1,0 +1,30 @@
+using k8s.Models;
+using Kv.Operator.Api;
+
+namespace Kv.Operator.Clusters.Observing.Readers;
+
+/// <summary>Reads a cluster's Kubernetes objects, either from a cache, which may be stale, or from the API server.
+/// </summary>
+public interface IClusterObjects
+{
+    Task<V1KvCluster?> FindAsync(string @namespace, string name, CancellationToken cancellationToken);
+
+    Task<IReadOnlyList<V1Pod>> PodsOfAsync(string @namespace, string cluster, CancellationToken cancellationToken);
+
+    Task<IReadOnlyList<V1PersistentVolumeClaim>> VolumesOfAsync(
+        string @namespace, string cluster, CancellationToken cancellationToken);
+
+    /// <summary>Empty if the CRD or the right to list them is missing.</summary>
+    Task<IReadOnlyList<V1KvRestore>> RestoresOfAsync(
+        string @namespace, string cluster, CancellationToken cancellationToken);
+
+    /// <summary>Whether the operator's Service with this name is known to be missing.</summary>
+    bool IsServiceGone(string @namespace, string name);
+
+    /// <summary>Whether the operator's PodDisruptionBudget with this name is known to be missing.</summary>
+    bool IsBudgetGone(string @namespace, string name);
+
+    /// <summary>Whether a storage class allows volume expansion; null if it does not exist or reading it is forbidden.
+    /// </summary>
+    Task<bool?> CanGrowAsync(string? storageClass, CancellationToken cancellationToken);
+}

@@ -1,0 +1,53 @@
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Operator.Api;
+using Kv.Operator.Resources.ApiCalls;
+
+namespace Kv.Operator.Clusters.Observing.Readers;
+
+/// <summary>Reads directly from the API server. Actions are always based on these reads, never on a cache.</summary>
+public sealed class LiveObjects(IKubernetesClient client) : IClusterObjects
+{
+    private const string DefaultClass = "storageclass.kubernetes.io/is-default-class";
+
+    public Task<V1KvCluster?> FindAsync(string @namespace, string name, CancellationToken cancellationToken) =>
+        client.GetAsync<V1KvCluster>(name, @namespace, cancellationToken);
+
+    public async Task<IReadOnlyList<V1Pod>> PodsOfAsync(
+        string @namespace, string cluster, CancellationToken cancellationToken) =>
+        [.. await client.ListAsync<V1Pod>(@namespace, SelectorOf(cluster), cancellationToken)];
+
+    public async Task<IReadOnlyList<V1PersistentVolumeClaim>> VolumesOfAsync(
+        string @namespace, string cluster, CancellationToken cancellationToken) =>
+        [.. await client.ListAsync<V1PersistentVolumeClaim>(@namespace, SelectorOf(cluster), cancellationToken)];
+
+    public async Task<IReadOnlyList<V1KvRestore>> RestoresOfAsync(
+        string @namespace, string cluster, CancellationToken cancellationToken) =>
+    [
+        .. (await RestoreList.ListAsync(client, @namespace, cancellationToken))
+            .Where(each => each.Spec.Cluster == cluster),
+    ];
+
+    /// <summary>Always false here; the cached implementation detects deletions through its watch.</summary>
+    public bool IsServiceGone(string @namespace, string name) => false;
+
+    public bool IsBudgetGone(string @namespace, string name) => false;
+
+    public async Task<bool?> CanGrowAsync(string? storageClass, CancellationToken cancellationToken)
+    {
+        try
+        {
+            V1StorageClass? existing = storageClass is null
+                ? (await client.ListAsync<V1StorageClass>(cancellationToken: cancellationToken))
+                    .FirstOrDefault(each => each.GetAnnotation(DefaultClass) == "true")
+                : await client.GetAsync<V1StorageClass>(storageClass, cancellationToken: cancellationToken);
+            return existing is null ? null : existing.AllowVolumeExpansion == true;
+        }
+        catch (KubernetesException refused) when (refused.IsForbidden)
+        {
+            return null;
+        }
+    }
+
+    private static string SelectorOf(string cluster) => $"{Names.Cluster}={cluster}";
+}

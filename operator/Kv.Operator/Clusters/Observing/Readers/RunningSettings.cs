@@ -1,0 +1,81 @@
+using System.Text.Json;
+using k8s.Models;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Resources.MemberPods;
+
+namespace Kv.Operator.Clusters.Observing.Readers;
+
+/// <summary>Reads the settings from a pod whose template the status lacks: an earlier operator made it, or the status
+/// was lost. Webhooks add to pods, so sidecars, variables and metadata count only if the spec names them too.</summary>
+internal static class RunningSettings
+{
+    private const string QuotaFlag = "--quota-backend-bytes=";
+
+    public static string Of(V1Pod pod, ClusterLayout layout)
+    {
+        V1Container node = pod.Spec.Containers.First(each => each.Name == MemberPod.Container);
+        string? quota = node.Args?.FirstOrDefault(flag => flag.StartsWith(QuotaFlag, StringComparison.Ordinal));
+        return MemberSettings.TemplateOf(new KvClusterSpec
+        {
+            Image = node.Image,
+            ImagePullPolicy = Enum.TryParse(node.ImagePullPolicy, out ImagePullPolicy policy) ? policy : default,
+            ImagePullSecrets = pod.Spec.ImagePullSecrets,
+            Env = layout.Spec.Env?.Join(node.Env ?? [], each => each.Name, each => each.Name, NodeVariables.AsRunning)
+                .ToList(),
+            Resources = node.Resources,
+            Storage = { Quota = quota?[QuotaFlag.Length..] },
+            Scheduling = SchedulingOf(pod.Spec, layout.Spec.Scheduling ?? new SchedulingSpec()),
+            PodMetadata = new PodMetadataSpec
+            {
+                Labels = Named(pod.Metadata.Labels, layout.Spec.PodMetadata?.Labels),
+                Annotations = Named(pod.Metadata.Annotations, layout.Spec.PodMetadata?.Annotations),
+            },
+            Pod = ExtrasOf(pod.Spec, node, layout.Spec.Pod),
+        });
+    }
+
+    private static SchedulingSpec SchedulingOf(V1PodSpec pod, SchedulingSpec present) => new()
+    {
+        NodeSpread = pod.Affinity?.PodAntiAffinity?.RequiredDuringSchedulingIgnoredDuringExecution is null
+            ? SpreadRule.Preferred
+            : SpreadRule.Required,
+        ZoneSpread = present.ZoneSpread,
+        NodeSelector = pod.NodeSelector,
+        Tolerations = pod.Tolerations,
+        Affinity = present.Affinity is null || pod.Affinity is null ? null : JsonOf(pod.Affinity),
+        PriorityClassName = pod.PriorityClassName,
+        ServiceAccountName = pod.ServiceAccountName,
+    };
+
+    /// <summary>Options, compaction and JWTs become plain flags.</summary>
+    private static PodSpec ExtrasOf(V1PodSpec pod, V1Container node, PodSpec? present)
+    {
+        V1Container[] sidecars = Named(pod.Containers, present?.Containers);
+        V1Container[] steps = Named(pod.InitContainers, present?.InitContainers);
+        string[] mounted =
+            [.. sidecars.Concat(steps).Append(node).SelectMany(each => each.VolumeMounts ?? []).Select(at => at.Name)];
+        static bool IsExtra(string volume) => volume == MemberPod.JwtVolume || !Reserved.Volumes.Contains(volume);
+        return new PodSpec
+        {
+            Containers = [.. sidecars.Select(JsonOf)],
+            InitContainers = [.. steps.Select(JsonOf)],
+            Volumes = pod.Volumes?.Where(each => IsExtra(each.Name) && mounted.Contains(each.Name))
+                .Select(JsonOf).ToList(),
+            VolumeMounts = node.VolumeMounts?.Where(each => IsExtra(each.Name)).Select(JsonOf).ToList(),
+            Flags = node.Args?.Where(flag =>
+                !PodExtras.IsReserved(flag) || flag.StartsWith("--auth-token=", StringComparison.Ordinal)).ToList(),
+            SecurityContext = pod.SecurityContext is null ? null : JsonOf(pod.SecurityContext),
+        };
+    }
+
+    private static V1Container[] Named(IList<V1Container>? found, IList<JsonElement>? given) =>
+        [.. (found ?? []).IntersectBy(PodExtras.Read<V1Container>(given).Select(each => each.Name), each => each.Name)];
+
+    private static Dictionary<string, string>? Named(
+        IDictionary<string, string>? found, IDictionary<string, string>? given) =>
+        given is null ? null : found?.Where(each => given.ContainsKey(each.Key)).ToDictionary();
+
+    private static JsonElement JsonOf(object part) => JsonSerializer.SerializeToElement(part, KubernetesJson.Options);
+}

@@ -1,0 +1,190 @@
+using System.Globalization;
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Operator.Api;
+using Kv.Operator.Backups.Destinations;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Resources.MemberPods;
+using Kv.Operator.Resources.Pods;
+
+namespace Kv.Operator.Clusters.Observing.Readers;
+
+/// <summary>Locates the snapshot or the archive for a restore, and checks that it can be read.</summary>
+public sealed class SnapshotFinder(IKubernetesClient client)
+{
+    /// <summary>Finds the source of a cluster that has yet to form.</summary>
+    /// <returns>The source or a problem; both are null if none is needed.</returns>
+    public async Task<(RestoreSource? Source, string? Problem)> FindAsync(
+        ClusterLayout layout, ClusterRecord record, DateTimeOffset now, CancellationToken cancellationToken)
+    {
+        if (record.ClusterId != 0 || record.Recovery is { Member.Length: > 0 })
+            return (null, null);
+        (RestoreSource? source, string? problem) = await (record.Recovery switch
+        {
+            null => FindForBootstrapAsync(layout, cancellationToken),
+            { Source: RecoverySource.Snapshot, Snapshot: var name } =>
+                FindAsync(layout, name, SnapshotSource.DefaultBump, cancellationToken),
+            { Request: var request } => FindInArchiveAsync(layout, TriedMomentOf(layout, request), cancellationToken),
+        });
+
+        if (source is not null && record.Recovery is null && layout.Spec.Bootstrap?.FromSnapshot is { } desired)
+        {
+            source = source with { BucketAsOf = desired.BucketAsOf };
+            if (desired.NewRevision is { } at)
+                return (source with { NewRevision = at }, null);
+        }
+
+        // The clock-based revision applies only with the default bump. An explicit bumpRevision is used exactly.
+        return source?.BumpRevision == SnapshotSource.DefaultBump
+            ? (source with { NewRevision = RevisionFloor.At(now) + source.RevisionLead }, null)
+            : (source, problem);
+    }
+
+    /// <summary>Finds a moment of the cluster's own archive.</summary>
+    public async Task<(RestoreSource? Source, string? Problem)> FindInArchiveAsync(
+        ClusterLayout layout, ArchiveOrigin moment, CancellationToken cancellationToken)
+    {
+        if (layout.ArchiveDestination is not { } destination)
+            return (null, "The cluster cannot be restored from its archive, because spec.archive is not set.");
+        var archive = new ArchiveMoment { Destination = destination };
+        RestoreSource source = SourceOf(archive, layout, SnapshotSource.DefaultBump) with
+        {
+            Archive = ArchiveTarget.Of(moment),
+            IdentitySecret = layout.ArchiveIdentitySecret,
+        };
+        return await CheckAsync(layout, source, cancellationToken);
+    }
+
+    public async Task<(RestoreSource? Source, string? Problem)> FindAsync(
+        ClusterLayout layout, string name, long bump, CancellationToken cancellationToken)
+    {
+        V1KvSnapshot? snapshot = await client.GetAsync<V1KvSnapshot>(name, layout.Namespace, cancellationToken);
+        if (snapshot is null)
+            return (null, $"The KvSnapshot {name} does not exist in this namespace.");
+        if (snapshot.Status is not { Phase: SnapshotReport.Done, Location.Length: > 0 })
+        {
+            string phase = snapshot.Status?.Phase is { Length: > 0 } known ? known : "not started";
+            return (null, $"The KvSnapshot {name} cannot be restored because it is not Done (phase: {phase}).");
+        }
+
+        snapshot = await BucketCredentials.RenewAsync(client, snapshot, layout.Spec, cancellationToken);
+        return SourceOf(snapshot, bump) is { } source
+            ? await CheckAsync(layout, source, cancellationToken)
+            : (null, $"The KvSnapshot {name} has an invalid location, {snapshot.Status.Location}.");
+    }
+
+    /// <summary>A recovery that an earlier operator began uses the timeline that its dry run chose.</summary>
+    private static ArchiveOrigin TriedMomentOf(ClusterLayout layout, string request)
+    {
+        ArchiveOrigin moment = RecoveryRequest.Read(request)?.From.Archive ?? new ArchiveOrigin();
+        if (layout.Cluster.Status?.Archive?.DryRun is { Timeline: { } timeline } tried && tried.Request == request)
+            moment.Timeline = timeline;
+        return moment;
+    }
+
+    private async Task<(RestoreSource? Source, string? Problem)> FindForBootstrapAsync(
+        ClusterLayout layout, CancellationToken cancellationToken)
+    {
+        if (layout.Spec.Bootstrap?.FromSnapshot is not { } desired)
+            return (null, null);
+        if (desired.Name is { } name)
+            return await FindAsync(layout, name, desired.BumpRevision, cancellationToken);
+        if (desired.Newest is { } newest)
+            return await CheckAsync(layout, SourceOf(newest, layout, desired.BumpRevision), cancellationToken);
+        if (desired.Archive is { } moment)
+            return await CheckAsync(layout, SourceOf(moment, layout, desired.BumpRevision), cancellationToken);
+        return desired.Location is { } location
+            ? await CheckAsync(layout, SourceOf(location, desired.BumpRevision), cancellationToken)
+            : (null, "spec.bootstrap.fromSnapshot must set name, location or newest, or archive.");
+    }
+
+    private async Task<(RestoreSource? Source, string? Problem)> CheckAsync(
+        ClusterLayout layout, RestoreSource source, CancellationToken cancellationToken)
+    {
+        if (source.Access.Claim is { } claim &&
+            await client.GetAsync<V1PersistentVolumeClaim>(claim, layout.Namespace, cancellationToken) is null)
+        {
+            return (null, $"The snapshot's PersistentVolumeClaim {claim} does not exist.");
+        }
+
+        if (source.Access.Secret is { } name)
+        {
+            if (await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken) is not { } secret)
+                return (null, $"The Secret {name} with the snapshot's credentials does not exist.");
+            if (source.Access.MissingKeys(secret) is [_, ..] missing)
+                return (null, $"The Secret {name} is missing {string.Join(" and ", missing)}.");
+        }
+
+        return await AddIdentityAsync(layout, source, cancellationToken);
+    }
+
+    private async Task<(RestoreSource? Source, string? Problem)> AddIdentityAsync(
+        ClusterLayout layout, RestoreSource source, CancellationToken cancellationToken)
+    {
+        string? given = layout.Spec.Bootstrap?.FromSnapshot?.IdentitySecret;
+        string name = source.IdentitySecret ?? layout.IdentitySecret;
+        if (!source.IsEncrypted)
+            return (source.IsFolder || given is not null ? source with { IdentitySecret = name } : source, null);
+        V1Secret? secret = await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken);
+        return secret?.Data?.ContainsKey(RestoreSource.IdentityKey) == true
+            ? (source with { IdentitySecret = name }, null)
+            : (null, $"The snapshot is encrypted. Create the Secret {name} with the private key in its key " +
+                $"{RestoreSource.IdentityKey}.");
+    }
+
+    internal static RestoreSource SourceOf(SnapshotLocation location, long bump)
+    {
+        var access = StoreAccess.Of(location);
+        return new RestoreSource(VolumePreparation.UrlOf(access, StoreAccess.KeyOf(location)), access, bump);
+    }
+
+    private static RestoreSource SourceOf(NewestSnapshot newest, ClusterLayout layout, long bump)
+    {
+        var access = StoreAccess.Of(newest.Destination);
+        string url = VolumePreparation.UrlOf(access, SnapshotStorage.FolderKeyOf(newest, layout));
+        return new RestoreSource(url, access, bump) { ClusterId = newest.ClusterId };
+    }
+
+    private static RestoreSource SourceOf(ArchiveMoment moment, ClusterLayout layout, long bump)
+    {
+        var access = StoreAccess.Of(moment.Destination);
+        string folder = SnapshotStorage.ArchiveKeyOf(
+            moment.Destination, moment.Namespace ?? layout.Namespace, moment.Cluster ?? layout.Name);
+        return new RestoreSource(VolumePreparation.UrlOf(access, folder), access, bump)
+        {
+            Archive = new ArchiveTarget
+            {
+                Time = moment.Time,
+                Revision = moment.Revision?.ToString(CultureInfo.InvariantCulture),
+                DeletedKey = moment.BeforeDeletionOf,
+                Timeline = moment.Timeline?.ToString(CultureInfo.InvariantCulture),
+            },
+            IsEncrypted = moment.Destination.Encryption is not null,
+        };
+    }
+
+    /// <summary>The snapshot's status.location is a URL for a bucket and a path for a volume.</summary>
+    private static RestoreSource? SourceOf(V1KvSnapshot snapshot, long bump)
+    {
+        string location = snapshot.Status.Location!;
+        var access = StoreAccess.Of(snapshot.Spec.Destination);
+        string? url = access.Root switch
+        {
+            null when !location.Contains("://", StringComparison.Ordinal) =>
+                VolumePreparation.UrlOf(access, location.TrimStart('/')),
+            { } root when location.StartsWith(root, StringComparison.Ordinal) => location,
+            _ => null,
+        };
+        return url is null ? null : new RestoreSource(url, access, bump)
+        {
+            Sha256 = HashOf(snapshot),
+            RevisionLead =
+                RevisionFloor.LeadOf(snapshot.Status.Revision, RecordConverter.ToTime(snapshot.Status.StartedAt)),
+        };
+    }
+
+    private static string? HashOf(V1KvSnapshot snapshot) =>
+        snapshot.Status.Sha256 is { Length: > 0 } hash ? hash : null;
+}

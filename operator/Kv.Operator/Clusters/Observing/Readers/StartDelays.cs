@@ -1,0 +1,99 @@
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Operator.Access.Credentials;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Resources.MemberPods;
+using Kv.Operator.Resources.Pods;
+
+namespace Kv.Operator.Clusters.Observing.Readers;
+
+/// <summary>Explains why the kubelet has not started a member. Only events report a failure to mount a volume, to set
+/// up the network or to pass a sidecar's startup probe.</summary>
+public sealed class StartDelays
+{
+    private const int TextMax = 500;
+
+    /// <summary>A normal start takes less time. It is also the interval between queries for events.</summary>
+    private static readonly TimeSpan Usual = TimeSpan.FromSeconds(10);
+
+    /// <summary>After this time, a pod counts as stuck even if the kubelet has reported no warning.</summary>
+    private static readonly TimeSpan Stuck = TimeSpan.FromMinutes(2);
+
+    private readonly List<(string Pod, string? Text, DateTimeOffset At)> _warnings = [];
+
+    public async Task<ObservedPod> ExplainAsync(
+        ObservedPod observed,
+        V1Pod pod,
+        IKubernetesClient client,
+        DateTimeOffset now,
+        CancellationToken cancellationToken)
+    {
+        _warnings.RemoveAll(each => now - each.At >= Usual);
+        if (observed is not { AwaitsStart: true, IsTerminating: false, Trouble: PodProblem.None })
+            return observed;
+        string? unpulled = PullError.Of(pod) is { } error ? Shorten(error) : null;
+        if (now - observed.CreatedAt < Usual)
+            return observed with { ProblemText = unpulled ?? "" };
+
+        if (!_warnings.Exists(each => each.Pod == observed.Uid))
+            _warnings.Add((observed.Uid, await LastWarningAsync(pod, client, cancellationToken), now));
+        string? warning = _warnings.Find(each => each.Pod == observed.Uid).Text;
+
+        // A restore may take hours, and earlier warnings are outdated once it runs.
+        V1ContainerStatus? step = pod.Status.InitContainerStatuses?.FirstOrDefault(each =>
+            ObservedStateReader.IsNativeSidecar(pod, each) ? each.Started != true : each.State?.Terminated is null);
+        if (step is { State.Running: not null } && !ObservedStateReader.IsNativeSidecar(pod, step))
+            return observed with { ProblemText = $"its init container {step.Name} has not finished" };
+
+        string state = unpulled ?? StateOf(pod, step);
+        return observed with
+        {
+            Trouble = warning is not null || now - observed.CreatedAt >= Stuck
+                ? PodProblem.NotStarting
+                : PodProblem.None,
+            ProblemText = warning is null ? state : $"{state}; the kubelet reports {warning}",
+        };
+    }
+
+    private static string StateOf(V1Pod pod, V1ContainerStatus? step)
+    {
+        V1ContainerStatus? container =
+            step ?? pod.Status.ContainerStatuses?.FirstOrDefault(each => each.Name == MemberPod.Container);
+        return container switch
+        {
+            null when string.IsNullOrEmpty(pod.Spec.NodeName) => "it has not been scheduled",
+            null => $"the node {pod.Spec.NodeName} has not reported its status. If the node is down, run " +
+                $"kubectl delete pod {pod.Name()} -n {pod.Namespace()} --force",
+            { State.Waiting: { } waiting } =>
+                $"its container {container.Name} is waiting: {Shorten($"{waiting.Reason} {waiting.Message}")}",
+            _ => $"its container {container.Name} has not finished starting",
+        };
+    }
+
+    private static async Task<string?> LastWarningAsync(
+        V1Pod pod, IKubernetesClient client, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var options = new ListOptions
+            {
+                Namespace = pod.Namespace(),
+                FieldSelector = $"type=Warning,involvedObject.uid={pod.Uid()}",
+            };
+            Corev1Event? last = (await client.ListPageAsync<Corev1Event>(options, cancellationToken)).Items
+                .Where(each => each.InvolvedObject.Uid == pod.Uid() && each.Reason != "FailedScheduling")
+                .MaxBy(each => each.LastTimestamp ?? each.EventTime);
+            return last is null ? null : Shorten($"{last.Reason}: {last.Message}");
+        }
+        catch (KubernetesException)
+        {
+            return null; // Events only improve the message, and a hand-written role may not allow listing them.
+        }
+    }
+
+    private static string Shorten(string text)
+    {
+        string line = text.ReplaceLineEndings(" ").TrimEnd('.', ':', ' ');
+        return line.Length > TextMax ? line[..TextMax] + "…" : line;
+    }
+}

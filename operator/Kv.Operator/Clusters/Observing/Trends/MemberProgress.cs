@@ -1,0 +1,124 @@
+using k8s.Models;
+using Kv.Operator.Access.Credentials;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Members;
+
+namespace Kv.Operator.Clusters.Observing.Trends;
+
+/// <summary>Follows the members that run but are not ready. Opening, repairing and receiving a database take longer as
+/// it grows, so the planner's deadlines apply only to a member that makes no progress.</summary>
+public sealed class MemberProgress
+{
+    /// <summary>A normal start takes less time.</summary>
+    private static readonly TimeSpan Usual = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long a sign of progress counts. A busy member misses some queries.</summary>
+    private static readonly TimeSpan IdleMax = TimeSpan.FromMinutes(2);
+
+    private readonly Dictionary<string, Watch> _watches = []; // by the pod's UID
+
+    /// <param name="observed">Its pods must still have the kubelet's restart counts.</param>
+    public async Task<ObservedPod[]> AddAsync(
+        ObservedCluster observed, IReadOnlyList<V1Pod> pods, IMemberClient calls, CancellationToken cancellationToken)
+    {
+        foreach (string gone in _watches.Keys.Except(observed.Pods.Select(pod => pod.Uid)).ToArray())
+            _watches.Remove(gone);
+
+        var explained = new List<ObservedPod>();
+        foreach (ObservedPod pod in observed.Pods)
+        {
+            Watch watch = WatchOf(pod, observed);
+            string? address = pods.FirstOrDefault(each => each.Uid() == pod.Uid)?.Status.PodIP;
+            bool isSlow = IsRunning(pod) && pod.ReadySince is null && observed.Now - pod.CreatedAt >= Usual;
+            if (isSlow && !string.IsNullOrEmpty(address))
+            {
+                Uri url = new UriBuilder("http", address, ClusterLayout.MetricsPort).Uri;
+                await AskAsync(watch, new(pod.Member, url, url.Authority), observed, calls, cancellationToken);
+            }
+
+            explained.Add(Explain(pod, watch, observed));
+        }
+
+        return [.. explained];
+    }
+
+    private static bool IsRunning(ObservedPod pod) =>
+        pod is { AwaitsStart: false, IsTerminating: false, IsFinished: false }
+            and { Trouble: PodProblem.None, NodeDownSince: null, Inspection: null };
+
+    /// <summary>Earlier failures say nothing about a member that has served since, or whose volume has grown.</summary>
+    private Watch WatchOf(ObservedPod pod, ObservedCluster observed)
+    {
+        long capacity = observed.Volumes.FirstOrDefault(volume => volume.Member == pod.Member)?.CapacityBytes ?? 0;
+        bool serves = pod.ReadySince is not null &&
+            observed.Answers.Any(answer => answer.Member == pod.Member && answer.ServesReads);
+        if (serves || !_watches.TryGetValue(pod.Uid, out Watch? watch) || watch.CapacityBytes != capacity)
+            return _watches[pod.Uid] = new Watch { CapacityBytes = capacity, Restarts = pod.Crashes };
+
+        if (watch.Restarts != pod.Crashes)
+        {
+            (watch.Restarts, watch.Start) = (pod.Crashes, null);
+            watch.CatchUp.OnRestart(pod.HadFullDisk);
+        }
+
+        return watch;
+    }
+
+    private static async Task AskAsync(
+        Watch watch, MemberEndpoint port, ObservedCluster observed, IMemberClient calls, CancellationToken token)
+    {
+        StartStatus? start = await calls.AskStartAsync(port, token);
+        if (start is not null)
+            (watch.Start, watch.AnsweredAt) = (start, observed.Now);
+
+        // A hung member would delay the pass by one more timeout.
+        if (start?.Phase != StartPhase.Started && observed.Answers.All(answer => answer.Member != port.Member))
+            return;
+        CatchUpMetrics? sample = await calls.AskCatchUpAsync(port, token);
+        if (sample is not null)
+            watch.CatchUp.Add(sample, observed.Answers.Max(answer => (long?)answer.RaftIndex) ?? 0, observed.Now);
+    }
+
+    private static ObservedPod Explain(ObservedPod pod, Watch watch, ObservedCluster observed)
+    {
+        if (watch.CatchUp.FailsToReceive && !HasRoomForSnapshot(pod, watch, observed))
+        {
+            const string Text = "its volume has no room for the leader's snapshot; raise spec.storage.size";
+            return pod with { LacksRoomToCatchUp = true, ProblemText = Text };
+        }
+
+        if (!IsRunning(pod))
+            return pod;
+        if (observed.Now - watch.CatchUp.AdvancedAt < IdleMax)
+            pod = pod with { IsAdvancing = true, ProblemText = watch.CatchUp.Text };
+        if (watch.Start is not { } start || pod.ReadySince is not null || observed.Now - watch.AnsweredAt >= IdleMax)
+            return pod;
+        return pod with
+        {
+            IsAdvancing = pod.IsAdvancing || start.IsAdvancing,
+            HasDamagedFiles = start.Phase == StartPhase.Waiting,
+            ProblemText = ProgressText.OfStart(start) ?? pod.ProblemText,
+        };
+    }
+
+    private static bool HasRoomForSnapshot(ObservedPod pod, Watch watch, ObservedCluster observed)
+    {
+        long snapshot =
+            observed.Answers.Where(answer => answer.Member != pod.Member).Max(answer => (long?)answer.StoreBytes) ?? 0;
+        return StoreSizing.FitsVolume(watch.CatchUp.StoreBytes + snapshot + StoreSizing.LogBytes, watch.CapacityBytes);
+    }
+
+    private sealed class Watch
+    {
+        public long CapacityBytes { get; init; }
+
+        public int Restarts { get; set; }
+
+        public StartStatus? Start { get; set; }
+
+        public DateTimeOffset AnsweredAt { get; set; }
+
+        public CatchUpWatch CatchUp { get; } = new();
+    }
+}

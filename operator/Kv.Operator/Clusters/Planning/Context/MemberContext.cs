@@ -1,0 +1,105 @@
+using Kv.Operator.Clusters.Model;
+
+namespace Kv.Operator.Clusters.Planning.Context;
+
+/// <summary>One member's record, pod, volume, member list entry and reported status, joined by name.</summary>
+public sealed class MemberContext(
+    PlanContext context,
+    MemberRecord record,
+    ObservedPod? pod,
+    ObservedVolume? volume,
+    MemberEntry? entry,
+    ObservedMemberStatus? answer)
+{
+    public MemberRecord Record => record;
+
+    public string Name => record.Name;
+
+    public ObservedPod? Pod => pod;
+
+    public ObservedVolume? Volume => volume;
+
+    /// <summary>The entry in the member list; null if the member is not listed or the list is unavailable.</summary>
+    public MemberEntry? Entry => entry;
+
+    public ObservedMemberStatus? Answer => answer;
+
+    public bool IsVoter => entry is { IsLearner: false };
+
+    public bool IsLearner => entry is { IsLearner: true };
+
+    public bool IsLeader => entry is not null && entry.Id == context.LeaderId;
+
+    /// <summary>Whether the member is a voter that responds with the expected identity, serves linearizable reads, is
+    /// caught up with the leader, and is not suspected of corruption.</summary>
+    public bool IsHealthy => entry is not null && context.IsHealthy(entry);
+
+    /// <summary>Whether the member is healthy, or has only just missed a check while its pod is ready. One lost
+    /// response must not get a serving member removed.</summary>
+    public bool IsServing => IsHealthy ||
+        (IsVoter && pod is { IsTerminating: false, ReadySince: not null } &&
+            !context.HasAlarm(entry!.Id, AlarmKind.Corrupt) &&
+            SilentFor(context.Now) < context.Desired.Times.SilentBeforeRestart);
+
+    /// <summary>Whether the member is a healthy voter that would survive a restart.</summary>
+    public bool IsSound => IsHealthy && HasData;
+
+    public bool IsMoving => record is { Phase: MemberPhase.Replacing, Cause: ReplacementCause.Placement };
+
+    /// <summary>Whether the member was a voter and is being replaced because of a fault.</summary>
+    public bool HasFailed => record is
+    {
+        Phase: MemberPhase.Replacing,
+        Cause: not (ReplacementCause.Placement or ReplacementCause.JoinAborted),
+    };
+
+    /// <summary>Where its pod runs; null if it has none or is not scheduled.</summary>
+    public Place? Place => pod is { Node.Length: > 0 } ? new Place(pod.Node, pod.Zone) : null;
+
+    public bool IsOutdated => pod is { IsTerminating: false } && pod.Template != context.Desired.Template;
+
+    /// <summary>Whether the pod has the desired template and is not terminating. A terminating pod may still respond,
+    /// but that proves nothing about its replacement.</summary>
+    public bool IsUpdated => pod is { IsTerminating: false } && pod.Template == context.Desired.Template;
+
+    /// <summary>Whether the member is down: it does not respond and its pod is not ready.</summary>
+    public bool IsDown => answer is null && pod?.ReadySince is null;
+
+    /// <summary>Whether the member's volume exists and can be mounted.</summary>
+    public bool HasVolume => volume is { IsOurs: true, IsTerminating: false, IsLost: false };
+
+    /// <summary>Whether the volume holds this cluster's data. The first member has data before its volume can be marked
+    /// with the cluster ID.</summary>
+    public bool HasData => HasVolume && volume!.Origin != VolumeOrigin.Copy &&
+        (volume.MarkedFor == context.Observed.Record.ClusterId || (volume.MarkedFor == 0 && IsFormingSeed));
+
+    /// <summary>Whether the member has ever had data of this cluster. If so, starting it empty would lose votes and
+    /// entries that it has acknowledged.</summary>
+    public bool HadData =>
+        record.Phase is MemberPhase.Ready or MemberPhase.Leaving || HasFailed || IsMoving ||
+        entry is { HasStarted: true } || (record.IsSeed && context.Observed.Record.ClusterId != 0);
+
+    public bool HasNodeTimedOut => context.Now - pod?.NodeDownSince >= context.Desired.Times.NodeTimeout;
+
+    /// <summary>How long its present pod has failed to serve or to find a node.</summary>
+    public TimeSpan FailingFor => pod switch
+    {
+        { Trouble: PodProblem.Unschedulable } => context.Now - pod.CreatedAt,
+        not null when record.FailingSince is { } since => context.Now - (since > pod.CreatedAt ? since : pod.CreatedAt),
+        _ => TimeSpan.Zero,
+    };
+
+    private bool IsFormingSeed => record is { IsSeed: true, Phase: MemberPhase.Joining };
+
+    /// <summary>The pod's problem as reported by Kubernetes, formatted as a message suffix.</summary>
+    public string ProblemSuffix => pod is { ProblemText.Length: > 0 } ? $" ({pod.ProblemText})" : "";
+
+    /// <summary>How long the member has not been serving, counted from the start of its current pod at the earliest.
+    /// </summary>
+    public TimeSpan SilentFor(DateTimeOffset now)
+    {
+        DateTimeOffset since = record.SilentSince ?? now;
+        DateTimeOffset young = pod?.StartedAt ?? pod?.CreatedAt ?? since;
+        return now - (young > since ? young : since);
+    }
+}

@@ -1,0 +1,176 @@
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Planning.Context;
+
+namespace Kv.Operator.Clusters.Planning.Rules;
+
+/// <summary>Handles CORRUPT and NOSPACE alarms.</summary>
+public static class AlarmRules
+{
+    /// <summary>A database below this fraction of its quota counts as having free space again.</summary>
+    private const double RoomFrom = 0.9;
+
+    /// <summary>The member ID of an alarm if no majority shows who is wrong.</summary>
+    private const ulong UnknownMember = 0;
+
+    /// <summary>Replaces a corrupt member immediately, because any of its responses may be wrong.</summary>
+    public static ClusterAction? ReplaceCorrupt(PlanContext context)
+    {
+        if (context.HasAlarm(UnknownMember, AlarmKind.Corrupt))
+            return AwaitPerson(context);
+        foreach (ObservedAlarm alarm in context.Observed.Alarms.Where(alarm => alarm.Kind == AlarmKind.Corrupt))
+        {
+            MemberEntry? entry = context.Observed.Members!.FirstOrDefault(entry => entry.Id == alarm.MemberId);
+            if (entry is null)
+                return new ClusterAction.Disarm(alarm.MemberId, alarm.Kind, "The corrupt member has been removed.");
+
+            MemberContext? member = context.Members.FirstOrDefault(member => member.Entry == entry);
+            if (member is null || member.Record.Phase == MemberPhase.Replacing)
+                continue; // unmanaged, or already being replaced
+
+            return context.Quorum.AllowsRemovalOf(isHealthy: false)
+                ? new ClusterAction.EnterPhase(
+                    member.Name, MemberPhase.Replacing, "Its data differs from the other members' data.")
+                { Cause = ReplacementCause.Outvoted }
+                : new ClusterAction.Blocked(
+                    Obstacle.Corrupt,
+                    $"{member.Name} has a CORRUPT alarm, but cannot be replaced without losing quorum. " +
+                    "Repair the other members, or recover the cluster from a snapshot.");
+        }
+
+        return null;
+    }
+
+    /// <summary>Compacts, defragments one member at a time (leader last), and disarms the alarm once all have free
+    /// space. If that is not enough, later rules still run, so that a larger quota or volume can be applied.</summary>
+    public static ClusterAction? ReclaimSpace(PlanContext context)
+    {
+        if (!context.HasAlarm(AlarmKind.NoSpace))
+            return null;
+        if (context.IsAdopting && context.Others.Any())
+            return null; // the original owner may still need the history
+
+        bool isRoomy = HaveAllRoom(context);
+        if (isRoomy && !context.Rollout.IsStopped && context.Ready.Any(member => member.IsOutdated))
+            return null; // some members may not run with the new quota yet
+        if (isRoomy)
+        {
+            ObservedAlarm alarm = context.Observed.Alarms.First(alarm => alarm.Kind == AlarmKind.NoSpace);
+            return new ClusterAction.Disarm(alarm.MemberId, alarm.Kind, "All databases are below the quota again.");
+        }
+
+        DateTimeOffset? compacted = context.Observed.Record.CompactedAt;
+        if (compacted is null || context.Now - compacted >= context.Desired.Times.BetweenSpaceRecoveries)
+            return Compact(context);
+
+        // A large database takes several calls. Members that have room must not use up the time until the next round.
+        MemberContext? next = context.Voters
+            .Where(member => member.IsHealthy && !(member.Record.DefragmentedAt >= compacted))
+            .Where(member => IsWorthDefragmenting(context, member))
+            .OrderBy(member => HasRoom(context, member.Answer!))
+            .ThenBy(member => member.IsLeader).ThenBy(member => member.Record.Serial)
+            .FirstOrDefault();
+        if (next is not null && context.AllowsStopOf(next)) // it cannot serve while defragmenting
+            return new ClusterAction.Defragment(next.Name, "The database has reached its quota.");
+
+        // Deleted and overwritten keys take up space until the next compaction.
+        return HasNewHistory(context) && context.Now - compacted >= context.Desired.Times.AfterDeletions
+            ? Compact(context)
+            : null;
+    }
+
+    /// <summary>Whether the operator may yet clear a NOSPACE alarm by itself.</summary>
+    public static bool IsMakingRoom(PlanContext context) =>
+        context.HasAlarm(AlarmKind.NoSpace) && !context.Desired.IsPaused &&
+        (!context.Quorum.Holds || HaveAllRoom(context) || ReclaimSpace(context) is not null);
+
+    /// <summary>Reports a NOSPACE alarm that the operator could not clear, or a member whose memory is full.</summary>
+    public static ClusterAction? ReportFull(PlanContext context)
+    {
+        if (!context.HasAlarm(AlarmKind.NoSpace))
+            return ReportFullMemory(context);
+        string text = context.IsAdopting && context.Others.Any()
+            ? "The original etcd members are still in the cluster, so the operator does not free space. " +
+                "Compact, defragment and disarm the alarm with etcdctl."
+            : context.Observed.CompactionFailure is { } failure
+                ? $"Compaction failed and will be retried: {failure.Why}"
+                : Advice(context);
+        return new ClusterAction.Blocked(Obstacle.StoreFull, "The database has reached its quota. " + text);
+    }
+
+    /// <summary>Any member may have the last good copy, so none is removed, and the alarm stays.</summary>
+    private static ClusterAction AwaitPerson(PlanContext context)
+    {
+        if (context.Ready.FirstOrDefault(member => member.Entry is null) is { } removed)
+        {
+            return new ClusterAction.EnterPhase(
+                removed.Name, MemberPhase.Replacing, "It was removed while the members' data differed.")
+            { Cause = ReplacementCause.Outvoted };
+        }
+
+        string NameOf(ulong id) => context.Members.FirstOrDefault(member => member.Entry?.Id == id)?.Name ?? $"{id:x}";
+        string? hashes = context.Members.OrderBy(member => !member.IsLeader)
+            .Select(member => member.Answer?.Hashes?.Describe(NameOf)).FirstOrDefault(each => each is not null);
+        return new ClusterAction.Blocked(
+            Obstacle.Corrupt,
+            "The members' data differed, and no majority showed which is right. " +
+            (hashes is null ? "'etcdctl endpoint hashkv --cluster' shows the hashes. " : $"Hashes {hashes}. ") +
+            "If they still differ, compare the keys, and remove the wrong member with 'etcdctl member remove'. " +
+            "Then run 'etcdctl alarm disarm'. Or recover the cluster with a KvRestore.");
+    }
+
+    private static ClusterAction.Blocked? ReportFullMemory(PlanContext context) =>
+        context.Members.FirstOrDefault(member => member.Answer is { IsMemoryFull: true }) is { } full
+            ? new ClusterAction.Blocked(
+                Obstacle.StoreFull,
+                $"{full.Name} rejects writes because its memory is nearly full. Raise " +
+                "spec.resources.limits.memory, or delete keys and compact.")
+            : null;
+
+    private static string Advice(PlanContext context)
+    {
+        const string Remedies = "Delete keys, or raise spec.storage.quota and, if necessary, spec.storage.size.";
+        PlanTimeouts times = context.Desired.Times;
+        if (context.Desired.IsPaused)
+            return "The operator makes no room while spec.paused is true.";
+        if (context.Voters.FirstOrDefault(member => member.Answer is null) is { } silent)
+            return $"The alarm stays until {silent.Name} answers again, or is replaced.";
+        if (HasNewHistory(context))
+        {
+            return "Keys have changed since the last compaction, so the operator compacts again within " +
+                $"{(int)times.AfterDeletions.TotalSeconds} seconds.";
+        }
+
+        DateTimeOffset? postponed = context.Voters.Select(member => member.Record.DefragmentedAt)
+            .Where(last => last < context.Observed.Record.CompactedAt).Max() + times.BetweenSpaceRecoveries;
+        return postponed > context.Now
+            ? $"Compaction did not free enough space, so the next defragmentation waits until {postponed:u}, or " +
+                $"until it would make room. {Remedies}"
+            : $"Compaction did not free enough space. {Remedies}";
+    }
+
+    private static ClusterAction.Compact? Compact(PlanContext context)
+    {
+        bool hasJustFailed = context.Observed.CompactionFailure is { } failure &&
+            context.Now - failure.At < context.Desired.Times.BetweenCompactions;
+        return hasJustFailed
+            ? null
+            : new ClusterAction.Compact("The database has reached its quota.") { Revision = RevisionOf(context) };
+    }
+
+    private static long RevisionOf(PlanContext context) => context.Observed.Answers.Max(answer => answer.Revision);
+
+    private static bool HasNewHistory(PlanContext context) =>
+        RevisionOf(context) > context.Observed.Record.CompactedRevision;
+
+    /// <summary>Expiring leases delete keys all the time. Each defragmentation rewrites the whole file, so it is
+    /// repeated early only if it would make enough room.</summary>
+    private static bool IsWorthDefragmenting(PlanContext context, MemberContext member) =>
+        member.Answer!.StoreInUseBytes < context.Rollout.QuotaBytes * RoomFrom ||
+        !(context.Now - member.Record.DefragmentedAt < context.Desired.Times.BetweenSpaceRecoveries);
+
+    private static bool HaveAllRoom(PlanContext context) =>
+        context.Observed.Members!.All(entry => context.AnswerOf(entry) is { } answer && HasRoom(context, answer));
+
+    private static bool HasRoom(PlanContext context, ObservedMemberStatus answer) =>
+        answer.StoreBytes < context.Rollout.QuotaBytes * RoomFrom;
+}

@@ -1,0 +1,224 @@
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Planning.Context;
+
+namespace Kv.Operator.Clusters.Planning.Rules;
+
+/// <summary>Turns copied volumes into a cluster of their own.
+///
+/// Copies cannot simply be started. They hold the original's cluster ID and peer addresses. They were also taken at
+/// different moments, so two older ones could outvote a newer one that has applied more. The copy with the most recent
+/// log therefore becomes the first member of a new cluster. As in an election, a majority of the volumes guarantees
+/// that this log has every committed entry. The other copies are retained.</summary>
+/// <remarks>The planner starts this when a cluster that has yet to form finds claims whose <c>ClaimHome</c> does not
+/// prove that their data was written here. It deletes member pods that run on copies, and runs one <c>InspectionPod</c>
+/// per volume. That pod runs <c>kv-node data inspect</c>, and returns the cluster ID, the last log entry and the number
+/// of voters in its termination message. If the data proves to be this cluster's own, the volumes are resumed
+/// unchanged. Otherwise the most recent copy gets the annotation kvoperator.io/copy-of, the other copies are fenced,
+/// and the inspection pods are deleted. The first member's pod then runs <c>kv-node data detach</c> in an init
+/// container, which turns the data into a single-member cluster with a new ID and peer URL. The other members join it
+/// with empty volumes. Results live in the pods and the choice on the claim, so a restarted operator continues where it
+/// stopped, and an interrupted detach resumes when its container restarts. There is no timeout: if an inspection fails,
+/// or the usable volumes are no majority, the cluster is blocked until the user decides, because a guess could lose
+/// acknowledged writes.</remarks>
+internal static class CopyRules
+{
+    /// <summary>Stops or adopts the pods that a backup tool has restored, and completes the choice of a copy.</summary>
+    public static ClusterAction? Prepare(PlanContext context) =>
+        StopPodsOnCopies(context) ?? AwaitRestore(context) ?? ForgetOriginal(context) ?? RetainOtherCopies(context) ??
+        EndInspections(context) ?? AdoptPod(context);
+
+    /// <summary>Inspects the volumes, then takes the most recent one.</summary>
+    /// <param name="volumes">The usable volumes of one cluster. At least one was not written here, or may not be.
+    /// </param>
+    public static ClusterAction Choose(PlanContext context, ObservedVolume[] volumes)
+    {
+        if (volumes.Select(volume => StartInspection(context, volume))
+            .FirstOrDefault(each => each is not null) is { } go)
+        {
+            return go;
+        }
+
+        bool mayBeHere = volumes.All(volume => volume.Origin != VolumeOrigin.Copy);
+        var found = new List<(ObservedVolume Volume, VolumeContents Contents)>();
+        foreach (ObservedVolume volume in volumes)
+        {
+            ObservedPod pod = PodOf(context, volume)!;
+            if (pod.Inspection!.Failure is { } failure)
+                return ReportFailure(context, volume, failure, mayBeHere);
+            if (pod.Inspection.Contents is not { } contents)
+            {
+                string problem = pod.ProblemText.Length > 0
+                    ? $" ({pod.ProblemText.TrimEnd('.')}; to go on without it, delete the claim data-{pod.Member})"
+                    : "";
+                return context.Wait($"pod {pod.Member} to inspect its restored volume{problem}");
+            }
+
+            found.Add((volume, contents));
+        }
+
+        var usable = found.Where(each => each.Contents.Problem is null).ToList();
+        if (usable.Count > 0 && mayBeHere && usable.All(each => each.Contents.HasOwnAddress))
+            return new ClusterAction.ResumeVolume(volumes[0].Member, volumes[0].Uid, "Its data was written here.");
+        if (DoubtOf(context, found) is { } doubt)
+            return new ClusterAction.Blocked(Obstacle.ResumeUncertain, doubt);
+
+        ObservedVolume newest = usable.MaxBy(each => (each.Contents.Term, each.Contents.Index)).Volume;
+        return new ClusterAction.TakeCopy(
+            newest.Member,
+            newest.Uid,
+            newest.MarkedFor,
+            $"It is the most recent of {usable.Count} copied volumes. It becomes a new cluster with its own ID.")
+        {
+            Revision = usable.Max(each => each.Contents.Revision),
+            EndsAdoption = context.Desired.Adopts,
+        };
+    }
+
+    private static string? DoubtOf(PlanContext context, List<(ObservedVolume Volume, VolumeContents Contents)> found)
+    {
+        VolumeContents[] usable = [.. found.Select(each => each.Contents).Where(each => each.Problem is null)];
+        string problems = string.Concat(found.Where(each => each.Contents.Problem is not null).Select(each =>
+            $" The volume of {each.Volume.Member} is unusable: {each.Contents.Problem!.TrimEnd('.')}."));
+        if (usable.Length == 0)
+        {
+            return $"No restored volume has usable data.{problems} Restore the claims again, or set " +
+                $"{ResumeRules.Field} to None to start without them.";
+        }
+
+        if (usable.Any(each => each.ClusterId != usable[0].ClusterId))
+        {
+            IEnumerable<string> ids = found.Where(each => each.Contents.Problem is null)
+                .Select(each => $"{each.Volume.Member} has {each.Contents.ClusterId}");
+            return $"The restored volumes hold different clusters: {string.Join(", ", ids)}. Delete the claims of " +
+                "all clusters but one.";
+        }
+
+        int voters = usable.MaxBy(each => (each.Term, each.Index))!.Voters;
+        bool wasChosen = found is [{ Volume.CopyOf: not 0 }];
+        int restored = usable.Count(each => !each.IsLearner);
+        return new Quorum(voters, restored).Holds || wasChosen || IsChosen(context)
+            ? null
+            : $"Only {restored} of {voters} members' volumes were restored with usable data, so the latest " +
+                $"writes may be missing.{problems} Restore more of them, or set {ResumeRules.Field} to Copy to " +
+                "start from the most recent one.";
+    }
+
+    private static bool IsChosen(PlanContext context) => context.Desired.ResumeFrom != 0 || context.Desired.TakesCopies;
+
+    /// <summary>Reports a failed inspection. An image without <c>data inspect</c> can still resume the volumes, if the
+    /// user confirms with resumeFrom that they belong to this cluster.</summary>
+    private static ClusterAction ReportFailure(
+        PlanContext context, ObservedVolume volume, string failure, bool mayBeHere)
+    {
+        if (mayBeHere && context.Desired.ResumeFrom != 0)
+            return new ClusterAction.ResumeVolume(volume.Member, volume.Uid, $"{ResumeRules.Field} names its cluster.");
+        string choice = mayBeHere
+            ? $" If the volumes were written under this name and namespace, you can instead set {ResumeRules.Field} " +
+                $"to \"{volume.MarkedFor:x}\"."
+            : "";
+        return new ClusterAction.Blocked(
+            Obstacle.ResumeUncertain,
+            $"Pod {volume.Member} cannot inspect its restored volume ({failure.TrimEnd('.')}). Its image must have " +
+            $"the command kv-node data inspect. If the volume is at fault, delete the claim data-{volume.Member} to " +
+            $"go on without it.{choice}");
+    }
+
+    private static ClusterAction? StartInspection(PlanContext context, ObservedVolume volume)
+    {
+        if (PodOf(context, volume) is not { } pod)
+            return new ClusterAction.InspectVolume(volume.Member, volume.Uid, "It may be a copy.");
+        if (pod is { IsOurs: false, IsLeftOver: false })
+            return FormationRules.RefuseForeignPod(pod);
+        bool isCurrent = pod is { IsOurs: true, IsTerminating: false } && pod.Inspection?.ClaimUid == volume.Uid &&
+            (pod.Inspection.Contents is not null ||
+                (pod.Template == context.Rollout.HashFor(pod.Member) && !pod.IsFinished));
+        return isCurrent ? null : Stop(context, pod, "Its volume must be inspected first.");
+    }
+
+    /// <summary>Velero's file system backup fills a volume through its restored pod, so that pod must stay.</summary>
+    private static ClusterAction.Wait? AwaitRestore(PlanContext context) =>
+        context.Observed.Pods.FirstOrDefault(
+            pod => pod is { IsBeingRestored: true, IsTerminating: false }) is { } pod &&
+        !context.Quorum.Holds && !context.Members.Any(member => member.HasData)
+            ? context.Wait(
+                $"the backup tool to restore the volume of {pod.Member} (if that has failed, delete the pod and its " +
+                "claim)")
+            : null;
+
+    private static ClusterAction.DeletePod? StopPodsOnCopies(PlanContext context) => context.Observed.Volumes
+        .Where(volume => volume.Origin == VolumeOrigin.Copy)
+        .Select(volume => PodOf(context, volume))
+        .FirstOrDefault(pod => pod is { IsTerminating: false, IsBeingRestored: false, Inspection: null } and
+            ({ IsOurs: true } or { IsLeftOver: true })) is { } running
+        ? new ClusterAction.DeletePod(
+            running.Member, running.Uid, running.Version, "Its volume is a copy with the identity of another member.")
+        : null;
+
+    /// <summary>Discards a status that describes the original cluster: one that a backup tool restored, or one whose
+    /// volumes were all lost or replaced by restored ones.</summary>
+    private static ClusterAction? ForgetOriginal(PlanContext context)
+    {
+        bool IsRestored(MemberContext member) =>
+            member.Volume is { IsStale: false, IsTerminating: false } volume &&
+            (volume.IsLeftOver || volume.Origin == VolumeOrigin.Copy) &&
+            volume.MarkedFor == context.Observed.Record.ClusterId;
+        bool hasOwnData = context.Observed.Volumes.Any(volume =>
+            volume is { IsOurs: true, IsRetained: false, IsLost: false, Origin: VolumeOrigin.Here, MarkedFor: not 0 });
+        bool isReplaced = context is { HasFormed: true, Observed: { Members: null, Record.Recovery: null } } &&
+            !hasOwnData && context.Members.Any(IsRestored);
+        if (!isReplaced)
+            return null;
+
+        // Fence lost claims first, because the original's cluster ID would be read back from them into the status.
+        const string Why = "All volumes in the status were lost or replaced by restored ones.";
+        return context.Observed.Volumes.FirstOrDefault(volume =>
+            volume is { IsOurs: true, IsRetained: false, IsLost: true, IsTerminating: false }) is { } lost
+            ? new ClusterAction.FenceVolume(lost.Member, lost.Uid, Recovery: 0, Why)
+            : new ClusterAction.ForgetCluster(Why);
+    }
+
+    private static ClusterAction.FenceVolume? RetainOtherCopies(PlanContext context)
+    {
+        if (context.Observed.Volumes.FirstOrDefault(volume => volume.IsChosenCopy) is not { } chosen)
+            return null;
+        ObservedVolume? other = context.Observed.Volumes.FirstOrDefault(volume =>
+            volume is { IsLeftOver: true, IsStale: false, IsTerminating: false } &&
+            (volume.MarkedFor == chosen.CopyOf || context.Desired.TakesCopies) &&
+            context.Desired.SerialOf(volume.Member) >= 0);
+        return other is null
+            ? null
+            : new ClusterAction.FenceVolume(
+                other.Member, other.Uid, Recovery: 0, $"The new cluster starts from the volume of {chosen.Member}.");
+    }
+
+    private static ClusterAction? EndInspections(PlanContext context)
+    {
+        bool isDecided = context.Members.Count > 0 ||
+            context.Observed.Volumes.Any(volume => volume is { IsOurs: true, IsRetained: false });
+        ObservedPod? pod = context.Observed.Pods
+            .Where(pod => pod.Inspection is not null && !VacancyRules.Reserves(context, pod))
+            .OrderBy(pod => pod.IsTerminating).FirstOrDefault();
+
+        // A pod on a dead node never ends, and must not keep a cluster that has formed from being maintained.
+        return isDecided && pod is not null && !(pod.IsTerminating && context.HasFormed)
+            ? Stop(context, pod, "The inspection is over.")
+            : null;
+    }
+
+    /// <summary>A restored pod on its member's own volume keeps serving until a rolling restart replaces it.</summary>
+    private static ClusterAction? AdoptPod(PlanContext context)
+    {
+        if (context.Members.FirstOrDefault(member => member.Pod is { IsLeftOver: true }) is not { Pod: { } pod } member)
+            return null;
+        return member.HasData && context.HasFormed && !pod.IsTerminating
+            ? new ClusterAction.AdoptPod(pod.Member, pod.Uid, "It was restored with its volume.")
+            : Stop(context, pod, "It belongs to an earlier cluster of this name.");
+    }
+
+    private static ClusterAction Stop(PlanContext context, ObservedPod pod, string why) => pod.IsTerminating
+        ? context.Wait($"pod {pod.Member} to terminate")
+        : new ClusterAction.DeletePod(pod.Member, pod.Uid, pod.Version, why);
+
+    private static ObservedPod? PodOf(PlanContext context, ObservedVolume volume) =>
+        context.Observed.Pods.FirstOrDefault(pod => pod.Member == volume.Member);
+}

@@ -1,0 +1,129 @@
+using System.Globalization;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Planning.Context;
+using Kv.Operator.Sites.Planning;
+using static Kv.Operator.Clusters.Model.HibernationStep;
+
+namespace Kv.Operator.Clusters.Planning.Rules;
+
+/// <summary>Stops all members of a cluster and starts them again. It changes neither volumes nor the member list, so it
+/// also works on an unhealthy cluster, and an interrupted operation continues after the cluster wakes.</summary>
+public static class HibernationRules
+{
+    private static readonly TimeSpan Recheck = TimeSpan.FromSeconds(2);
+
+    /// <summary>Until the snapshot is verified, the other rules go on maintaining the cluster.</summary>
+    public static ClusterAction? Hibernate(PlanContext context) => context switch
+    {
+        { Desired.IsHibernated: false } or { Observed.Record.Hibernation.Step: Asleep } => null,
+        { Observed.Record.Hibernation.Step: Stopping } => Stop(context),
+        _ => Prepare(context) is { IsPassive: false } action ? action : null,
+    };
+
+    public static ClusterAction? Await(PlanContext context) => context.Desired.IsHibernated ? Prepare(context) : null;
+
+    public static ClusterAction? Sleep(PlanContext context)
+    {
+        if (context is not { Desired.IsHibernated: true, Observed.Record.Hibernation: { Step: Asleep } record })
+            return null;
+        return Running(context).Any()
+            ? Enter(Stopping, record.Snapshot, "Stopping the members that a recovery has started.")
+            : new ClusterAction.Nothing(context.Desired.StopsItself
+                ? "The cluster has stopped, because a standby has replaced it."
+                : "The cluster is hibernated. Set spec.hibernated to false to wake it.");
+    }
+
+    public static ClusterAction? Wake(PlanContext context)
+    {
+        if (context.Observed.Record.Hibernation is not { } record)
+            return null;
+        if (record.Step is Stopping or Asleep)
+            return Enter(Waking, record.Snapshot, "Waking the cluster.");
+        return record.Step == TakingSnapshot
+            ? null
+            : ReattachRules.DeleteFailedPod(context) ?? ReattachRules.Reattach(context) ??
+                context.Wait("a quorum of members to start" +
+                    context.Members.Select(member => member.ProblemSuffix).FirstOrDefault(text => text.Length > 0));
+    }
+
+    /// <summary>Whether the hibernation record can be discarded. If the cluster does not wake in time, the record is
+    /// discarded too, so that the cluster is treated as having lost its quorum.</summary>
+    internal static bool IsOver(PlanContext context) => context.Observed.Record.Hibernation switch
+    {
+        { Step: TakingSnapshot } => !context.Desired.IsHibernated,
+        { Step: Waking } waking => context.Quorum.Holds || context.Desired.IsHibernated ||
+            2 * context.Members.Count(member => member.Pod is { HasDamagedFiles: true }) > context.Members.Count ||
+            (context.Now - waking.Since >= context.Desired.Times.WakeDeadline &&
+                !context.Members.Any(member => member.Pod is { IsAdvancing: true, Crashes: 0 })),
+        _ => false,
+    };
+
+    private static ClusterAction Prepare(PlanContext context)
+    {
+        if (context.IsAdopting || context.Others.Any())
+            return Block("etcd members belong to it, and may need the votes of its members.");
+        if (context.OnDeletedVolume is { } doomed)
+            return context.Wait($"{doomed.Name} to be replaced, because its deleted volume would go with its pod");
+        if (SourceRules.AwaitLastWrites(context) is { } wait)
+            return wait;
+        if (context.Desired.WhyNoLastSnapshot is { } why)
+            return Enter(Stopping, "", $"Stopping the members without a snapshot, because {why}.");
+        if (!context.Quorum.Holds)
+        {
+            return context.HasLostQuorum
+                ? Enter(Stopping, "", "Stopping the members without a snapshot, because they have no quorum.")
+                : context.Wait("a quorum of voters");
+        }
+
+        return context.Observed.Record.Hibernation is { } record ? FollowSnapshot(context, record) : Ask(context);
+    }
+
+    private static ClusterAction FollowSnapshot(PlanContext context, HibernationRecord record) =>
+        context.Observed.LastSnapshot switch
+        {
+            null => new ClusterAction.TakeLastSnapshot(record.Snapshot, record.Since, "The cluster is to hibernate."),
+            { IsOurs: false } => Ask(context),
+            { HasOutdatedDestination: true, EndedAt: null } misplaced => new ClusterAction.DropSnapshot(
+                record.Snapshot,
+                misplaced.Uid,
+                misplaced.Version,
+                $"Recreating the snapshot {record.Snapshot} because its destination changed."),
+            { IsGood: true } =>
+                Enter(Stopping, record.Snapshot, $"The snapshot {record.Snapshot} is verified. Stopping the members."),
+            { EndedAt: { } ended } when context.Now - ended >= context.Desired.Times.BetweenUpgradeSnapshots =>
+                Ask(context),
+            { Trouble: { Length: > 0 } trouble } => Block(
+                $"the snapshot {record.Snapshot} has not succeeded. {trouble} To go on without it, annotate the " +
+                "cluster with kvoperator.io/hibernate-without-snapshot=true."),
+            _ => new ClusterAction.Wait($"the snapshot {record.Snapshot} to complete", Recheck),
+        };
+
+    private static ClusterAction.TakeLastSnapshot Ask(PlanContext context) => new(
+        string.Create(CultureInfo.InvariantCulture, $"{context.Desired.Name}-asleep-{context.Now:yyyyMMdd-HHmmss}"),
+        context.Now,
+        "The cluster is to hibernate.");
+
+    // The leader stops last, so that no election is held.
+    private static ClusterAction Stop(PlanContext context)
+    {
+        if (context.OnDeletedVolume is { } doomed)
+            return Enter(Waking, "", $"Hibernation starts over, because the volume of {doomed.Name} was deleted.");
+        ObservedPod[] pods = [.. Running(context)];
+        string? leader = context.Members.FirstOrDefault(member => member.IsLeader)?.Name;
+        if (Array.Find(pods, pod => !pod.IsTerminating && (pod.Member != leader || pods.Length == 1)) is { } next)
+            return new ClusterAction.DeletePod(next.Member, next.Uid, next.Version, "The cluster hibernates.");
+        return pods.Length > 0
+            ? context.Wait($"pod {Array.Find(pods, pod => pod.IsTerminating)!.Member} to terminate")
+            : Enter(Asleep, context.Observed.Record.Hibernation!.Snapshot, "All members have stopped.");
+    }
+
+    // A pod on a dead node may never end.
+    private static IEnumerable<ObservedPod> Running(PlanContext context) =>
+        context.Observed.Pods.Where(pod => pod is { IsOurs: true } and not { IsTerminating: true, NodeDownSince: { } });
+
+    private static ClusterAction.Blocked Block(string why) =>
+        new(Obstacle.HibernationBlocked, $"The cluster does not hibernate, because {why}");
+
+    private static ClusterAction.AdvanceHibernation Enter(HibernationStep step, string snapshot, string why) =>
+        new(step, snapshot, why);
+}

@@ -1,0 +1,71 @@
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Planning.Context;
+
+namespace Kv.Operator.Clusters.Planning.Rules;
+
+/// <summary>Handles deletion, pausing and invalid specs.</summary>
+public static class LifecycleRules
+{
+    /// <summary>Deletes a cluster in any state. It makes no membership changes, because the last members could not
+    /// commit them. Volumes are handled only once no process can write to them.</summary>
+    public static ClusterAction? Delete(PlanContext context)
+    {
+        if (!context.Desired.IsDeleting)
+            return null;
+        if (!context.Observed.HasFinalizer)
+            return new ClusterAction.Nothing("The cluster is deleted.");
+
+        // In this step all volumes may be fenced, which would leave none to resume from.
+        if (context.Observed.Record.Recovery is { Step: RecoveryStep.Clearing, Member: not "" } recovery)
+            return SwitchRules.Clear(context, recovery);
+
+        ObservedPod[] pods = [.. context.Observed.Pods.Where(pod => pod.IsOurs && !IsAbandoned(context, pod))];
+        if (pods.FirstOrDefault(pod => !pod.IsTerminating) is { } pod)
+            return new ClusterAction.DeletePod(pod.Member, pod.Uid, pod.Version, "The cluster is being deleted.");
+        if (pods.Length > 0)
+            return context.Wait($"pod {pods[0].Member} to terminate");
+
+        return Volumes(context) ?? new ClusterAction.RemoveFinalizer("Cleanup is complete. Removing the finalizer.");
+    }
+
+    public static ClusterAction? Pause(PlanContext context) =>
+        context.Desired.IsPaused
+            ? new ClusterAction.Nothing("Reconciliation is paused. Set spec.paused to false to resume.")
+            : null;
+
+    public static ClusterAction? RefuseInvalid(PlanContext context) =>
+        context.Desired.Problem is { } problem ? new ClusterAction.Blocked(Obstacle.InvalidSpec, problem) : null;
+
+    public static ClusterAction? ReportRefusal(PlanContext context) =>
+        context.Desired.Refusal is { } refusal ? new ClusterAction.Blocked(Obstacle.InvalidSpec, refusal) : null;
+
+    private static ClusterAction? Volumes(PlanContext context)
+    {
+        foreach (ObservedVolume volume in context.Observed.Volumes)
+        {
+            if (!volume.IsOurs || volume.IsRetained)
+                continue;
+            bool isKept = context.Desired.WhenDeleted == VolumeRetentionPolicy.Retain && !volume.IsTerminating;
+            if (isKept)
+            {
+                return new ClusterAction.RetainVolume(
+                    volume.Member, volume.Uid, "spec.storage.retention.whenDeleted is Retain.");
+            }
+
+            if (volume.HoldsOtherThan(context.Observed.Record.ClusterId) && !volume.IsTerminating)
+                return new ClusterAction.RetainVolume(volume.Member, volume.Uid, "It holds another cluster's data.");
+
+            return volume.IsTerminating
+                ? context.Wait($"the volume of {volume.Member} to be deleted")
+                : new ClusterAction.DeleteVolume(
+                    volume.Member, volume.Uid, volume.Version, "The cluster is being deleted.");
+        }
+
+        return null;
+    }
+
+    /// <summary>The pod of a replaced member on a dead node may never end, and its volume is already retained.
+    /// </summary>
+    private static bool IsAbandoned(PlanContext context, ObservedPod pod) =>
+        pod is { IsTerminating: true, NodeDownSince: not null } && context.Observed.Record.Find(pod.Member) is null;
+}

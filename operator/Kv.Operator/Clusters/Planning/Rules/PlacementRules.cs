@@ -1,0 +1,78 @@
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Planning.Context;
+
+namespace Kv.Operator.Clusters.Planning.Rules;
+
+/// <summary>Moves a member off a node or zone whose loss would cost the quorum. A move is a replacement: the new member
+/// votes before the old one is removed. It therefore works with volumes that are tied to a node or zone, stops no
+/// voter, and can be cancelled at any time.</summary>
+public static class PlacementRules
+{
+    public static ClusterAction? Move(PlanContext context)
+    {
+        bool isCalm = !context.IsAdopting && context.Quorum.AreAllHealthy && context.DoViewsAgree;
+        if (!isCalm || !(context.Now >= NextMoveAt(context)) || Placement.Of(context)?.BestToMove() is not { } member)
+            return null;
+        return new ClusterAction.EnterPhase(
+            member.Name,
+            MemberPhase.Replacing,
+            $"It moves away from the node {member.Place!.Node}, so that the loss of one node or zone does not cost " +
+            "the quorum.")
+        { Cause = ReplacementCause.Placement };
+    }
+
+    /// <summary>Cancels a move that cannot succeed or that delays a repair, and keeps the old member. The joining rules
+    /// then find one member too many, and remove the new one.</summary>
+    public static ClusterAction? Cancel(PlanContext context) =>
+        MoverOf(context) is { } member && context.Joiner is not { IsVoter: true }
+            && WhyCancel(context, member) is { } why
+            ? new ClusterAction.EnterPhase(member.Name, MemberPhase.Ready, $"Its move was cancelled, because {why}.")
+            : null;
+
+    /// <summary>Where a joining member must not run; null if no move is in progress.</summary>
+    internal static AvoidedPlaces? PlacesToAvoid(PlanContext context) =>
+        MoverOf(context) is { } member ? Placement.Of(context)?.PlacesToAvoid(member) : null;
+
+    /// <summary>The earliest time for a move; null if the risk has not been reported yet. New pods postpone it, because
+    /// the next step of a drain may change the placement again.</summary>
+    internal static DateTimeOffset? NextMoveAt(PlanContext context)
+    {
+        if (context.Observed.AtRiskSince is not { } reported)
+            return null;
+        PlanTimeouts times = context.Desired.Times;
+        DateTimeOffset settled =
+            context.Ready.Select(member => member.Pod?.CreatedAt ?? reported).Append(reported).Max() + times.MoveAfter;
+        DateTimeOffset? retry = context.Observed.Record.MoveFailedAt + times.BetweenMoves;
+        return retry > settled ? retry : settled;
+    }
+
+    /// <summary>The moving member whose replacement has not joined yet.</summary>
+    private static MemberContext? MoverOf(PlanContext context) =>
+        context.IsComplete
+            ? null
+            : context.Members.FirstOrDefault(member => member is { IsMoving: true, IsVoter: true });
+
+    private static string? WhyCancel(PlanContext context, MemberContext member)
+    {
+        PlanTimeouts times = context.Desired.Times;
+        bool NeedsRepair(MemberContext each) =>
+            !each.HasData || context.Now - each.Record.SilentSince >= times.SilentBeforeRestart;
+        if (context.Ready.Append(member).FirstOrDefault(NeedsRepair) is { } unhealthy)
+            return $"{unhealthy.Name} needs repair";
+        if (context.HasAlarm(AlarmKind.Corrupt))
+            return "a member has a CORRUPT alarm";
+
+        MemberContext? joiner = context.Joiner;
+        TimeSpan age = context.Now - member.Record.Since;
+        if (age >= times.LearnerDeadline && joiner is not { Pod.IsAdvancing: true })
+            return "its replacement did not catch up in time";
+        if (age >= times.MoveStartDeadline && joiner is not ({ Entry.HasStarted: true } or { Pod.StartedAt: not null }))
+            return $"its replacement did not start in time{joiner?.ProblemSuffix}";
+
+        if (context.Observed.UsableNodes is null || Placement.Of(context) is not { } placement)
+            return null;
+        if (joiner?.Place is { } place)
+            return placement.Improves(member, place) ? null : $"the node {place.Node} of its replacement is no better";
+        return placement.CanImprove(member) ? null : "no better node is left";
+    }
+}

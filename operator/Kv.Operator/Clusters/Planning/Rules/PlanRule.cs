@@ -1,0 +1,10 @@
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Planning.Context;
+
+namespace Kv.Operator.Clusters.Planning.Rules;
+
+/// <summary>One rule of <see cref="ClusterPlan"/>.</summary>
+/// <param name="Name">Identifies the rule in tests. Users do not see it.</param>
+/// <param name="Reason">The condition reason and the phase while the rule applies.</param>
+/// <param name="Evaluate">Returns the next action, or null if the rule does not apply.</param>
+public sealed record PlanRule(string Name, ProgressReason Reason, Func<PlanContext, ClusterAction?> Evaluate);

@@ -1,0 +1,163 @@
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Planning.Context;
+
+namespace Kv.Operator.Clusters.Planning.Rules;
+
+/// <summary>Replaces a cluster's data as a confirmed KvRestore asks. All members are stopped first. Then
+/// <see cref="SurvivorRules"/> or <see cref="SwitchRules"/> start the new cluster. No volume is deleted. Each recovery
+/// takes the next number, and a plan is made for one number, so no plan can begin twice.
+/// <see cref="Backups.Restores.RestoreReconciler"/> describes the dry run and the confirmation that come
+/// first.</summary>
+public static class RecoveryRules
+{
+    /// <summary>A pod on a healthy node has ended by then.</summary>
+    private static readonly TimeSpan UsualStop = TimeSpan.FromMinutes(2);
+
+    public static ClusterAction? Recover(PlanContext context)
+    {
+        if (Begin(context) is { } beginning)
+            return beginning;
+        return context.Observed.Record.Recovery switch
+        {
+            null => null,
+            { Step: RecoveryStep.Fencing } recovery => Withdraw(context, recovery) ?? Stop(context, recovery),
+            { Step: RecoveryStep.Forcing } recovery => SurvivorRules.Force(context, recovery),
+            { Step: RecoveryStep.Restarting } recovery => SurvivorRules.Restart(context, recovery),
+            { Step: RecoveryStep.Ending } recovery => End(context, recovery),
+            { Member: "" } recovery => FinishUnprepared(context, recovery),
+            { Step: RecoveryStep.Seeding } recovery => SwitchRules.Seed(context, recovery),
+            var recovery => SwitchRules.Clear(context, recovery),
+        };
+    }
+
+    /// <summary>Reports an annotation that will not bring the quorum back.</summary>
+    public static ClusterAction? RefuseRequest(PlanContext context) =>
+        context is { Observed.Record.Recovery: null, Quorum.Holds: false, Desired.Request.Problem: { } problem }
+            ? new ClusterAction.Blocked(Obstacle.RecoveryRefused, problem)
+            : null;
+
+    /// <summary>Reports the annotation of a cluster that has a quorum.</summary>
+    public static ClusterAction? ReportRequest(PlanContext context) => context.Desired.Request switch
+    {
+        null or { IsHarmless: true } => null,
+        { Problem: { } problem } => new ClusterAction.Blocked(Obstacle.RecoveryRefused, problem),
+        _ => context.Wait("the KvRestore of the recover annotation to prepare the data"),
+    };
+
+    /// <summary>Null if it was withdrawn, or if an earlier operator began the recovery.</summary>
+    internal static ObservedRestore? RestoreOf(PlanContext context, RecoveryRecord recovery) =>
+        context.Observed.Restores.FirstOrDefault(each => each.Recovery.RestoreUid == recovery.RestoreUid);
+
+    /// <summary>Without an ID there is no old cluster to return to, and an empty one would form.</summary>
+    internal static ClusterAction? Withdraw(PlanContext context, RecoveryRecord recovery)
+    {
+        ObservedRestore? restore = RestoreOf(context, recovery);
+        (bool isAsked, bool needsQuorumLoss) = recovery.RestoreUid.Length > 0
+            ? (restore is not null, restore is { NeedsQuorumLoss: true })
+            : (context.Desired.Request?.Text == recovery.Request, recovery.Source != RecoverySource.Archive);
+        return !context.HasFormed ? null
+            : !isAsked
+                ? new ClusterAction.EndRecovery("The recovery request was withdrawn before any data was changed.")
+            : needsQuorumLoss && context.Quorum.Holds
+                ? new ClusterAction.EndRecovery("The recovery was cancelled because the cluster has quorum again.")
+                : null;
+    }
+
+    /// <summary>Fences the old members: deletes any remaining pods, marks their claims so that they are never reused,
+    /// and then drops them from the record.</summary>
+    internal static ClusterAction? FenceOthers(PlanContext context, RecoveryRecord recovery, Func<string, bool> isOther)
+    {
+        foreach (ObservedPod pod in context.Observed.Pods.Where(pod => pod.IsOurs && isOther(pod.Member)))
+        {
+            return pod.IsTerminating
+                ? AwaitEnd(context, pod)
+                : DeletePod(pod, "It is not part of the recovered cluster.");
+        }
+
+        if (FenceVolume(context, recovery, isOther) is { } fencing)
+            return fencing;
+        return context.Members.FirstOrDefault(member => isOther(member.Name)) is { } other
+            ? new ClusterAction.Forget(other.Name, "It is not part of the recovered cluster.")
+            : null;
+    }
+
+    internal static ClusterAction? FenceVolume(PlanContext context, RecoveryRecord recovery, Func<string, bool> isOther)
+    {
+        const string Why = "Its data is kept, but the recovered cluster does not use it.";
+        return context.Observed.Volumes.FirstOrDefault(each =>
+            each is { IsOurs: true, IsRetained: false, IsTerminating: false } && isOther(each.Member)) is { } volume
+            ? new ClusterAction.FenceVolume(volume.Member, volume.Uid, recovery.Number, Why)
+            : null;
+    }
+
+    internal static ClusterAction.DeletePod DeletePod(ObservedPod pod, string why) =>
+        new(pod.Member, pod.Uid, pod.Version, why);
+
+    internal static ClusterAction.Wait AwaitEnd(PlanContext context, ObservedPod pod) =>
+        pod.NodeDownSince is null && context.Now - context.Observed.Record.Recovery!.StartedAt < UsualStop
+            ? context.Wait($"pod {pod.Member} to terminate")
+            : context.Wait(
+                $"pod {pod.Member} to terminate. If its node{(pod.Node.Length > 0 ? " " + pod.Node : "")} is " +
+                "permanently down, add the taint node.kubernetes.io/out-of-service to the node");
+
+    private static ClusterAction.BeginRecovery? Begin(PlanContext context) =>
+        context.Observed.Restores.FirstOrDefault(restore => RestoreChecks.WhyVoid(context, restore) is null &&
+            RestoreChecks.VolumeOf(context, restore.Recovery) is not null &&
+            RestoreChecks.Awaited(context, restore.Recovery.Source, restore.NeedsQuorumLoss) is null) is { } due
+            ? new ClusterAction.BeginRecovery(
+                due.Recovery with { StartedAt = context.Now, FirstSerial = context.Observed.Record.NextSerial },
+                $"Starting the requested recovery from {due.Recovery.DescribeSource()}.")
+            : null;
+
+    private static ClusterAction Stop(PlanContext context, RecoveryRecord recovery)
+    {
+        RecoveryStep next = recovery.Source == RecoverySource.Survivor ? RecoveryStep.Forcing
+            : recovery.Member.Length > 0 ? RecoveryStep.Seeding
+            : RecoveryStep.Clearing;
+        ObservedPod[] pods =
+        [
+            .. context.Observed.Pods.Where(pod => pod.IsOurs)
+                .OrderBy(pod => pod.IsTerminating).ThenBy(pod => pod.Member == recovery.Member)
+                .ThenBy(pod => context.Members.Any(member => member.Name == pod.Member && member.IsLeader)),
+        ];
+
+        // A minority on dead nodes can neither serve nor join a cluster with another ID.
+        bool isMinority = 2 * pods.Length < context.Ready.Count();
+        bool areStopped = pods.Length == 0 || (next == RecoveryStep.Seeding && isMinority &&
+            pods.All(pod => pod is { IsTerminating: true, NodeDownSince: not null }));
+        TimeSpan deadline = areStopped ? TimeSpan.MaxValue : context.Desired.Times.SwitchDeadline;
+        if (next == RecoveryStep.Seeding &&
+            SwitchRules.GiveUp(context, recovery, deadline, "The old members have not stopped in time.") is { } end)
+        {
+            return end;
+        }
+
+        return areStopped ? new ClusterAction.AdvanceRecovery(next, "All members have stopped for the recovery.")
+            : pods[0].IsTerminating ? AwaitEnd(context, pods[^1])
+            : DeletePod(pods[0], "All members must stop before the recovery.");
+    }
+
+    /// <summary>An earlier operator fenced the volumes first, and left the restore to the bootstrap rule.</summary>
+    private static ClusterAction? FinishUnprepared(PlanContext context, RecoveryRecord recovery)
+    {
+        string source = recovery.DescribeSource();
+        if (recovery.Step == RecoveryStep.Clearing)
+        {
+            return FenceOthers(context, recovery, member => context.Desired.SerialOf(member) < recovery.FirstSerial) ??
+                new ClusterAction.AdvanceRecovery(
+                    RecoveryStep.Seeding, $"The old members are removed. Restoring {source}.");
+        }
+
+        return context.HasFormed
+            ? new ClusterAction.AdvanceRecovery(RecoveryStep.Ending, $"The cluster was restored from {source}.")
+            : null;
+    }
+
+    private static ClusterAction End(PlanContext context, RecoveryRecord recovery) =>
+        context.Desired.Request?.Text == recovery.Request
+            ? new ClusterAction.DropRequest(recovery.Request, "The recovery is complete.")
+            : recovery.Source == RecoverySource.Standby ? new ClusterAction.EndRecovery("The standby was promoted.")
+            : new ClusterAction.EndRecovery(
+                $"Recovered from {recovery.DescribeSource()}. Any remaining volumes of the " +
+                $"{(recovery.Source == RecoverySource.Survivor ? "other" : "old")} members are retained.");
+}

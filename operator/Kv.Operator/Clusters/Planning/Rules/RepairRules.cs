@@ -1,0 +1,172 @@
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Planning.Context;
+using static Kv.Operator.Clusters.Model.ReplacementCause;
+
+namespace Kv.Operator.Clusters.Planning.Rules;
+
+/// <summary>Diagnoses an unhealthy member and takes the mildest effective action: wait, restart or replace. An earlier
+/// rule recreates missing pods. A member that is merely slow, or whose pod does not start, is left alone.
+/// </summary>
+public static class RepairRules
+{
+    public static ClusterAction? Repair(PlanContext context)
+    {
+        MemberContext[] unhealthy = [.. context.Ready.Where(member => !member.IsHealthy || !member.HasData)];
+        ClusterAction[] actions = [.. unhealthy.Select(member => Repair(context, member))];
+
+        // Prefer acting on any member to waiting for another.
+        return actions.FirstOrDefault(action => action is { IsPassive: false })
+            ?? actions.FirstOrDefault(action => action is ClusterAction.Blocked)
+            ?? actions.FirstOrDefault();
+    }
+
+    private static ClusterAction Repair(PlanContext context, MemberContext member)
+    {
+        if (member.Entry is null)
+            return Replace(member, BadData, "It was removed from the member list, but not by the operator.");
+        if (member.IsLearner)
+            return new ClusterAction.EnterPhase(member.Name, MemberPhase.Joining, "It is still a learner.");
+        if (!member.HasData)
+        {
+            bool isSwapped = member.HasVolume; // nothing is known about the contents of the other volume
+            return ReplaceIfAllowed(context, member, isSwapped ? Unhealthy : BadData, DescribeDataLoss(member));
+        }
+
+        if (member.Pod is { NodeDownSince: not null })
+            return OnDeadNode(context, member);
+        if (member.Pod is null or { IsTerminating: true })
+            return context.Wait($"pod {member.Name} to terminate and be recreated");
+        if (member.Pod.LacksRoomToCatchUp)
+            return MakeRoom(context, member);
+        bool mayGrow = (member.Pod.HasExternalFault || member.Pod.LacksRoomToRepair) &&
+            context.Observed.ResizeRefusal is null;
+        if (mayGrow && VolumeRules.GrowFirst(context, member) is { } growing)
+            return growing;
+        if (CrashesAlone(context, member))
+        {
+            return ReplaceIfAllowed(
+                context,
+                member,
+                member.Pod.ReportsBadData ? BadData : Unhealthy,
+                $"It keeps crashing while other members run with the same settings{member.ProblemSuffix}.");
+        }
+
+        if (IsCanary(context, member))
+            return Canary(context, member);
+
+        return Restart(context, member);
+    }
+
+    /// <summary>A restart frees no space. A new member has no old database, so the snapshot fits on its volume.
+    /// </summary>
+    private static ClusterAction MakeRoom(PlanContext context, MemberContext member)
+    {
+        if (context.Observed.ResizeRefusal is null && VolumeRules.GrowFirst(context, member) is { } growing)
+            return growing;
+
+        // An expansion may never finish.
+        bool isGrowing = member.Volume is { } volume && VolumeRules.IsGrowing(context, volume);
+        return isGrowing && member.SilentFor(context.Now) < context.Desired.Times.LearnerDeadline
+            ? context.Wait($"the volume of {member.Name} to expand, so that the leader's snapshot fits")
+            : ReplaceIfAllowed(context, member, Unhealthy, "Its volume has no room for the leader's snapshot.");
+    }
+
+    /// <summary>A healthy member stays until its replacement votes. Any other is removed first, so the cluster must
+    /// keep quorum without it.</summary>
+    private static ClusterAction ReplaceIfAllowed(
+        PlanContext context, MemberContext member, ReplacementCause cause, string why)
+    {
+        return member.IsHealthy || context.Quorum.AllowsRemovalOf(isHealthy: false)
+            ? Replace(member, cause, why)
+            : new ClusterAction.Blocked(
+                Obstacle.QuorumAtRisk,
+                $"{member.Name} cannot be replaced without losing quorum. {why} Repair the other members first.");
+    }
+
+    private static ClusterAction.EnterPhase Replace(MemberContext member, ReplacementCause cause, string why) =>
+        new(member.Name, MemberPhase.Replacing, why) { Cause = cause };
+
+    private static string DescribeDataLoss(MemberContext member) => member.Volume switch
+    {
+        null => "Its PersistentVolumeClaim is missing.",
+        { IsTerminating: true } => "Its volume was deleted.",
+        { IsLost: true } => "Its PersistentVolume is lost.",
+        _ => "Its volume was replaced and no longer holds its data.",
+    };
+
+    /// <summary>A crash loop is blamed on the member only if the same template works on another member. Running out of
+    /// memory never is.</summary>
+    private static bool CrashesAlone(PlanContext context, MemberContext member) =>
+        member.Pod is { Trouble: PodProblem.Crashing, HasExternalFault: false } pod &&
+        member.IsDown && pod.Crashes >= context.Desired.Times.CrashesMax &&
+        context.Ready.Any(other => other.IsHealthy && other.Pod?.Template == pod.Template);
+
+    /// <summary>Whether an unfinished rollout has given the member a template with which it has yet to serve, which
+    /// makes the template the suspect. <see cref="TemplateRules"/> takes it back where that is possible.</summary>
+    private static bool IsCanary(PlanContext context, MemberContext member) =>
+        !member.IsOutdated && member.Record.RolledTo == context.Desired.Template &&
+        member.Record.Served != context.Desired.Template && context.Ready.Any(other => other.IsOutdated);
+
+    private static ClusterAction Canary(PlanContext context, MemberContext member)
+    {
+        bool isStalled = context.Now - member.Pod!.CreatedAt >= context.Desired.Times.RollDeadline;
+        return isStalled && !member.Pod.IsAdvancing
+            ? new ClusterAction.Blocked(
+                Obstacle.RolloutStalled,
+                $"{member.Name} is unhealthy with the new settings{member.ProblemSuffix}. " +
+                "The rolling update has stopped. Fix or revert the change to the spec.")
+            : context.Wait($"{member.Name} to become healthy with the new settings{member.ProblemSuffix}");
+    }
+
+    private static ClusterAction Restart(PlanContext context, MemberContext member)
+    {
+        // The kubelet retries by itself, and a new member's pod would meet the same fault.
+        if (member.Pod is { AwaitsStart: true, Trouble: PodProblem.None or PodProblem.NotStarting })
+            return context.Wait($"pod {member.Name} to start{member.ProblemSuffix}");
+
+        ClusterAction.Wait wait = context.Wait($"{member.Name} to recover{member.ProblemSuffix}");
+        PlanTimeouts times = context.Desired.Times;
+        bool isHopeless = member.Pod!.Trouble is PodProblem.Unschedulable or PodProblem.ImageMissing ||
+            member.Pod.HasExternalFault;
+        bool isSlow = member.Answer is { ServesReads: true } || member.Pod.IsAdvancing;
+        if (isHopeless || isSlow || member.SilentFor(context.Now) < times.SilentBeforeRestart)
+            return wait;
+
+        int restarts = member.Record.Restarts;
+        TimeSpan pause = times.BetweenRestarts * Math.Pow(2, Math.Max(0, restarts - 1));
+        bool isEarly = member.Record.RestartedAt is { } last && context.Now - last < pause;
+        if (isEarly)
+            return wait;
+        if (restarts < times.RestartsMax)
+        {
+            return new ClusterAction.RestartPod(
+                member.Name, member.Pod.Uid, member.Pod.Version, "The member is unhealthy.")
+            { IsRepair = true };
+        }
+
+        // The kubelet reports the pod ready, so the operator's network path is at fault, not the member's data.
+        if (member.Pod.ReadySince is not null)
+        {
+            return context.Wait(
+                $"{member.Name} to respond to the operator. " +
+                "Its pod is ready, so check the network and any NetworkPolicy between them");
+        }
+
+        return ReplaceIfAllowed(context, member, Unhealthy, $"It is still unhealthy after {restarts} restarts.");
+    }
+
+    /// <summary>The pod may never end, and its process may still run. Removal from the member list fences it.</summary>
+    private static ClusterAction OnDeadNode(PlanContext context, MemberContext member)
+    {
+        TimeSpan timeout = context.Desired.Times.NodeTimeout;
+        long seconds = (long)timeout.TotalSeconds;
+        bool isDead = member is { HasNodeTimedOut: true, Answer: not { ServesReads: true } } &&
+            context.Now - member.Record.SilentSince >= timeout;
+        return isDead
+            ? ReplaceIfAllowed(context, member, Unhealthy, $"Its node has been down for at least {seconds} seconds.")
+            : context.Wait(
+                $"the node of {member.Name} to come back. " +
+                $"The member is replaced after {seconds} seconds (spec.repair.nodeTimeoutSeconds), " +
+                "if another node has room");
+    }
+}

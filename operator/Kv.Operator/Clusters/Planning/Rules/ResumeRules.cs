@@ -1,0 +1,113 @@
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Planning.Context;
+
+namespace Kv.Operator.Clusters.Planning.Rules;
+
+/// <summary>Resumes a deleted cluster from its claims. The claims only change owner; the status is then rebuilt from
+/// them as if it had been lost. No member is forced, so Raft keeps a minority from serving outdated data.
+/// Copied claims follow <see cref="CopyRules"/> instead.</summary>
+internal static class ResumeRules
+{
+    internal const string Field = "spec.storage.resumeFrom";
+
+    public static ClusterAction? Resume(PlanContext context)
+    {
+        if (context.HasFormed || context.Members.Count > 0 || context.Observed.Record.Recovery is not null)
+            return null;
+
+        if (context.Observed.Volumes.Any(volume => volume.IsChosenCopy))
+            return null;
+
+        ObservedVolume[] marked =
+        [
+            .. context.Observed.Volumes.Where(volume => volume is { MarkedFor: not 0, IsTerminating: false } &&
+                context.Desired.SerialOf(volume.Member) >= 0),
+        ];
+        ObservedVolume[] old = [.. marked.Where(volume => volume.IsLeftOver)];
+        ObservedVolume[] usable = [.. old.Where(volume => volume is { IsStale: false, IsLost: false })];
+
+        // The first claim that changes owner records the choice, so a restarted operator completes the same one.
+        if (marked.FirstOrDefault(volume => volume is { IsOurs: true, IsRetained: false }) is { } taken)
+            return TakeNext(usable.Where(volume => volume.Origin != VolumeOrigin.Copy), taken.MarkedFor);
+        if (context.Desired.ResumeFrom is not 0 and var chosen)
+        {
+            return Use(context, usable, chosen)
+                ?? Ask($"{Field} names the cluster {chosen:x}, which has no usable volume.", usable);
+        }
+
+        if (context.Desired.TakesCopies && usable.Any(volume => volume.Origin == VolumeOrigin.Copy))
+            return CopyRules.Choose(context, usable);
+        if (context.Desired.TakesCopies && usable.Length == 0)
+        {
+            return Ask(
+                $"{Field} is Copy, but no usable claim has a name such as data-{context.Desired.Name}-0.", usable);
+        }
+
+        if (old.Length == 0 || context.Desired.IgnoresOldVolumes)
+            return null;
+
+        // The cluster that was running when the backup was taken is meant, not those that it had set aside.
+        if (Array.Find(usable, volume => volume.IsRestoredWithSpec) is { } running)
+            usable = [.. usable.Where(volume => volume.MarkedFor == running.MarkedFor)];
+        return DoubtOf(context, usable) is { } doubt ? Ask(doubt, usable) : Use(context, usable, usable[0].MarkedFor);
+    }
+
+    /// <summary>Handles a joining member whose claim was left by a deleted KvCluster.</summary>
+    public static ClusterAction? ResolveCollision(PlanContext context, MemberContext member)
+    {
+        if (member is not { Record.Phase: MemberPhase.Joining, Volume: { IsLeftOver: true } volume, Pod: null })
+            return null;
+        if (member.Entry is null && (!context.HasFormed || context.Observed.Members is not null))
+            return new ClusterAction.Forget(member.Name, "A volume of an earlier cluster has its number.");
+        return member.Entry is null || volume.IsStale || volume.HoldsOtherThan(context.Observed.Record.ClusterId)
+            ? null
+            : new ClusterAction.ResumeVolume(member.Name, volume.Uid, "Its member is still in the member list.");
+    }
+
+    private static string? DoubtOf(PlanContext context, ObservedVolume[] usable)
+    {
+        if (usable.Length == 0 && context.Observed.Volumes.Any(each => each is { IsLeftOver: true, IsStandby: true }))
+            return "A deleted standby of this name left its volume. To use its data, add spec.standby again.";
+        if (usable.Length == 0)
+            return "A deleted cluster of this name left only lost volumes or volumes of removed members.";
+        if (usable.Any(volume => volume.MarkedFor != usable[0].MarkedFor))
+            return "Several deleted clusters of this name left volumes.";
+        if (context.Desired.HasBootstrap && !usable.Any(volume => volume.IsRestoredWithSpec))
+            return "A deleted cluster of this name left volumes, but spec.bootstrap names another source of data.";
+
+        if (usable.Any(volume => volume.Origin == VolumeOrigin.Copy))
+            return null; // Their inspection shows how many voters there were.
+
+        HashSet<string> voters = [.. usable.SelectMany(volume => volume.Voters)];
+        Quorum quorum = voters.Count > 0
+            ? new Quorum(voters.Count, usable.Count(volume => voters.Contains(volume.Member)))
+            : new Quorum(context.Desired.Replicas, usable.Length);
+        return quorum.Holds
+            ? null
+            : $"A deleted cluster of this name left volumes for only {quorum.Healthy} of {quorum.Voters} members. " +
+                "If it has no quorum after it resumes, recover it with a KvRestore.";
+    }
+
+    private static ClusterAction? Use(PlanContext context, ObservedVolume[] usable, ulong clusterId)
+    {
+        ObservedVolume[] volumes = [.. usable.Where(volume => volume.MarkedFor == clusterId)];
+        return volumes.All(volume => volume.Origin == VolumeOrigin.Here)
+            ? TakeNext(volumes, clusterId)
+            : CopyRules.Choose(context, volumes);
+    }
+
+    private static ClusterAction.ResumeVolume? TakeNext(IEnumerable<ObservedVolume> usable, ulong clusterId) =>
+        usable.FirstOrDefault(volume => volume.MarkedFor == clusterId) is { } next
+            ? new ClusterAction.ResumeVolume(next.Member, next.Uid, $"It holds data of the cluster {clusterId:x}.")
+            : null;
+
+    private static ClusterAction.Blocked Ask(string doubt, ObservedVolume[] usable)
+    {
+        IEnumerable<string> choices = usable.OrderBy(volume => volume.Member, StringComparer.Ordinal)
+            .GroupBy(volume => volume.MarkedFor, volume => volume.Member)
+            .Select(members => $"to \"{members.Key:x}\" to resume from the volumes of {string.Join(", ", members)}")
+            .Append("to None to start without the old data");
+        return new ClusterAction.Blocked(
+            Obstacle.ResumeUncertain, $"{doubt} Set {Field} {string.Join("; or ", choices)}. Unused volumes are kept.");
+    }
+}

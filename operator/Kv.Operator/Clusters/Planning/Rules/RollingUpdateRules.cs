@@ -1,0 +1,104 @@
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Planning.Context;
+
+namespace Kv.Operator.Clusters.Planning.Rules;
+
+/// <summary>Performs a rolling update, one member at a time. The leader goes last, after transferring leadership to an
+/// updated member. The first member is a canary: the update continues only once it is healthy.</summary>
+public static class RollingUpdateRules
+{
+    /// <summary>A rolling update never changes the membership. A change since the last restart is therefore external,
+    /// or a bug in the new version.</summary>
+    public static ClusterAction? CompareMembers(PlanContext context)
+    {
+        string before = context.Observed.Record.MembersBeforeRoll;
+        if (before.Length == 0 || before == ClusterRecord.FormatRoll(context.Desired.Template, context.MembersNow()))
+            return null;
+
+        string[] then = before.Split(' ')[1..];
+        string[] now = context.MembersNow().Split(' ');
+        string come = string.Join(", ", now.Except(then));
+        string gone = string.Join(", ", then.Except(now));
+        return new ClusterAction.Blocked(
+            Obstacle.MembersChanged,
+            "The member list was changed outside the operator during a rolling update (added: " +
+            $"{(come.Length == 0 ? "none" : come)}; removed: {(gone.Length == 0 ? "none" : gone)}). " +
+            "To continue, undo that change, or change the pod settings in the spec again.");
+    }
+
+    /// <summary>Whether the membership saved for a rolling update can be discarded.</summary>
+    internal static bool IsRollOver(PlanContext context)
+    {
+        string before = context.Observed.Record.MembersBeforeRoll;
+        bool isOfAnother = !before.StartsWith(context.Desired.Template + " ", StringComparison.Ordinal);
+        bool isDone = context.Observed.Members is not null &&
+            context.Ready.All(member => member is { IsUpdated: true, IsHealthy: true }) &&
+            before == ClusterRecord.FormatRoll(context.Desired.Template, context.MembersNow());
+        return before.Length > 0 && (isOfAnother || isDone);
+    }
+
+    /// <remarks>All members are healthy here, because the rules for repairs come first in the plan.</remarks>
+    public static ClusterAction? Roll(PlanContext context)
+    {
+        MemberContext[] outdated = [.. context.Ready.Where(member => member.IsOutdated)];
+        if (outdated is [] || context.IsRolloutDeferred || !context.Rollout.MayRestart)
+            return null;
+        if (!context.DoViewsAgree)
+            return context.Wait("all voters to agree on the member list");
+        IEnumerable<MemberContext> rolled = context.Ready.Where(member => !member.IsOutdated);
+        if (rolled.FirstOrDefault(member => !IsStable(context, member)) is { } young)
+            return Settle(context, young);
+
+        MemberContext next = outdated
+            .OrderBy(member => member.Name != context.Rollout.Failure?.Member)
+            .ThenBy(member => member.IsLeader)
+            .ThenByDescending(member => member.Record.Serial)
+            .First();
+        return Restart(context, next, "Its settings are outdated.", rollsTo: context.Desired.Template);
+    }
+
+    /// <summary>Restarts a healthy member if the quorum rules allow stopping it.</summary>
+    internal static ClusterAction Restart(PlanContext context, MemberContext member, string why, string rollsTo = "")
+    {
+        // Its process may hold the only copy of a deleted file.
+        if (member.Answer?.DamagedFile is { } file)
+            return context.Wait($"{member.Name} to be replaced, because its {file} is damaged (delete its PVC)");
+        if (!context.AllowsStopOf(member))
+        {
+            return new ClusterAction.Blocked(
+                Obstacle.QuorumAtRisk,
+                $"{member.Name} cannot be restarted without losing quorum. Repair the unhealthy members first.");
+        }
+
+        return RemovalRules.MoveLeaderFrom(context, member, "The current leader is about to be restarted.")
+            ?? new ClusterAction.RestartPod(member.Name, member.Pod!.Uid, member.Pod.Version, why)
+            {
+                RollsTo = rollsTo,
+                MembersNow = context.MembersNow(),
+            };
+    }
+
+    private static bool IsStable(PlanContext context, MemberContext member) =>
+        member.Pod is { IsTerminating: false, ReadySince: { } since } &&
+        context.Now - since >= context.Desired.Times.StableBeforeNext &&
+        LoweredLimits.ExceededBy(context, member) is null;
+
+    private static ClusterAction Settle(PlanContext context, MemberContext member)
+    {
+        if (LoweredLimits.ExceededBy(context, member) is { } exceeded)
+        {
+            return new ClusterAction.Blocked(
+                Obstacle.RolloutStalled,
+                $"The new settings fail on {member.Name}: {exceeded.Cause}. Fix or revert the change to the spec.");
+        }
+
+        bool isStalled = member.Pod is { IsTerminating: false, ReadySince: null } pod &&
+            context.Now - pod.CreatedAt >= context.Desired.Times.RollDeadline;
+        return isStalled
+            ? new ClusterAction.Blocked(
+                Obstacle.RolloutStalled,
+                $"{member.Name} did not become ready with the new settings{member.ProblemSuffix}. " +
+                "Fix or revert the change to the spec.")
+            : context.Wait($"{member.Name} to stay ready with the new settings");
+    }
+}

@@ -1,0 +1,123 @@
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Planning.Context;
+
+namespace Kv.Operator.Clusters.Planning.Rules;
+
+/// <summary>Switches a stopped cluster to a volume with restored data. While the new member starts, the record still
+/// describes the old cluster, so ending the recovery is enough to bring the old members back. The old volumes are
+/// fenced and the record is replaced only once the new member serves.</summary>
+internal static class SwitchRules
+{
+    private const int LoadingFactor = 4;
+
+    public static ClusterAction Seed(PlanContext context, RecoveryRecord recovery)
+    {
+        ObservedPod? pod = context.Observed.Pods.FirstOrDefault(each => each.Member == recovery.Member);
+        ObservedMemberStatus? serving = pod is { IsTerminating: false } ? context.Observed.Successor : null;
+
+        // Clients that bypass the Service can already write to the new member. A withdrawal would lose those writes.
+        bool hasWrites = recovery.NewRevision > 0 && serving?.Revision > recovery.NewRevision;
+        if (!hasWrites && RecoveryRules.Withdraw(context, recovery) is { } withdrawal)
+            return withdrawal;
+        if (serving is not null)
+        {
+            return new ClusterAction.AdvanceRecovery(RecoveryStep.Clearing, $"{recovery.Member} has the restored data.")
+            {
+                NewClusterId = serving.ClusterId,
+            };
+        }
+
+        string? trouble = context.Observed.SuccessorDenial is { } denial ? $"it denies the operator access: {denial}"
+            : pod is { Trouble: not PodProblem.None } ? pod.ProblemText
+            : null;
+        int factor = pod is not null && trouble is null ? LoadingFactor : 1;
+        string cause = $"{recovery.Member} does not serve the restored data{(trouble is null ? "" : $": {trouble}")}.";
+        bool isAdvancing = trouble is null && pod is { IsAdvancing: true, Crashes: 0 };
+        TimeSpan deadline = isAdvancing
+            ? TimeSpan.MaxValue
+            : (context.Desired.Times.SwitchDeadline * factor) + TimeToDetach(context, recovery, pod);
+        string progress = pod is { IsAdvancing: true, ProblemText: [_, ..] text } ? $" ({text})" : "";
+        return GiveUp(context, recovery, deadline, cause) ??
+            Start(context, recovery, pod) ??
+            (trouble is null
+                ? context.Wait($"{recovery.Member} to serve the restored data{progress}")
+                : new ClusterAction.Blocked(Obstacle.RestoreFailed, cause));
+    }
+
+    public static ClusterAction Clear(PlanContext context, RecoveryRecord recovery)
+    {
+        if (RecoveryRules.FenceVolume(context, recovery, member => member != recovery.Member) is { } fencing)
+            return fencing;
+        if (RestoreChecks.VolumeOf(context, recovery) is { IsRetained: true } volume)
+        {
+            return new ClusterAction.UseVolume(
+                volume.Member, volume.Uid, recovery.NewClusterId, "It has the restored data.");
+        }
+
+        string why = $"The cluster was restored from {recovery.DescribeSource()}.";
+        return new ClusterAction.AdvanceRecovery(RecoveryStep.Ending, why)
+        {
+            Successor = new MemberRecord(recovery.Member, context.Desired.SerialOf(recovery.Member))
+            {
+                Phase = MemberPhase.Ready,
+                IsSeed = true,
+                Served = context.Observed.Pods.FirstOrDefault(pod => pod.Member == recovery.Member)?.Template ??
+                    context.Rollout.NextFor(recovery.Member)?.Hash ?? "",
+                Since = context.Now,
+                Reason = why,
+            },
+        };
+    }
+
+    /// <summary>Aborts a switch that cannot succeed, or that keeps a working cluster down for too long. The deadline
+    /// does not apply if the cluster had no quorum, because it was unavailable anyway.</summary>
+    public static ClusterAction? GiveUp(PlanContext context, RecoveryRecord recovery, TimeSpan deadline, string cause)
+    {
+        if (RestoreChecks.VolumeOf(context, recovery) is null)
+        {
+            string gone = $"The volume of {recovery.Member}, which has the restored data, is gone.";
+            if (context is { HasFormed: false, Desired.IsStandby: true })
+            {
+                return context.Observed.Pods.FirstOrDefault(pod => pod is { IsOurs: true, IsTerminating: false })
+                    is { } left
+                    ? RecoveryRules.DeletePod(left, gone)
+                    : new ClusterAction.EndRecovery($"{gone} The standby starts over.");
+            }
+
+            return context.HasFormed
+                ? End(gone)
+                : new ClusterAction.Blocked(Obstacle.RestoreFailed, $"{gone} Create another KvRestore.");
+        }
+
+        return context.HasFormed && RecoveryRules.RestoreOf(context, recovery) is { QuorumLostSince: null } &&
+            context.Now - recovery.StartedAt >= deadline
+                ? End(cause)
+                : null;
+
+        static ClusterAction End(string why) => new ClusterAction.EndRecovery($"{why} The cluster keeps its old data.");
+    }
+
+    /// <summary>Detaching an old volume reads its database, so that time does not count. An init container cannot
+    /// report progress, and may hang. So it gets at most one second for each MiB of the volume.</summary>
+    private static TimeSpan TimeToDetach(PlanContext context, RecoveryRecord recovery, ObservedPod? pod)
+    {
+        if (pod is not { DetachedAt: { } end, NodeDownSince: null, IsTerminating: false })
+            return TimeSpan.Zero;
+        long mebibytes = (RestoreChecks.VolumeOf(context, recovery)?.CapacityBytes ?? 0) >> 20;
+        return TimeSpan.FromSeconds(Math.Clamp((end - recovery.StartedAt).TotalSeconds, 0, mebibytes));
+    }
+
+    private static ClusterAction? Start(PlanContext context, RecoveryRecord recovery, ObservedPod? pod)
+    {
+        if (pod is null)
+            return new ClusterAction.CreatePod(recovery.Member, PodStart.Succeed, "", "It has the restored data.");
+
+        // A rollout window may open or close meanwhile, which is no reason to start again.
+        bool isPromising = pod.ReadySince is not null || pod.IsAdvancing ||
+            (pod.Trouble == PodProblem.None && pod.Template == context.Rollout.Proven?.BuildsAs);
+        bool isDead = pod.IsFinished || (!isPromising && pod.Template != context.Rollout.HashFor(pod.Member));
+        return pod is { IsOurs: true, IsTerminating: false } && isDead
+            ? RecoveryRules.DeletePod(pod, "The pod has stopped, or its settings are outdated.")
+            : null;
+    }
+}

@@ -1,0 +1,206 @@
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Planning.Context;
+
+namespace Kv.Operator.Clusters.Planning.Rules;
+
+/// <summary>Changes the template of a member that takes no writes. One that fails with new settings goes back to those
+/// with which it last served. One that keeps failing with those gets the new ones, which may be the cure. Neither needs
+/// a quorum or a rollout window. A member whose node is down, or that is merely starting, is left alone.</summary>
+public static class TemplateRules
+{
+    /// <summary>Names the change that failed. The earlier rules go on maintaining the cluster.</summary>
+    public static ClusterAction.Blocked? ReportFailure(PlanContext context)
+    {
+        if (context.Rollout.Failure is not { } failed)
+            return context.Rollout.Hold;
+        string? fields = context.Members.Select(member => context.Rollout.WayBackOf(member)?.Changes)
+            .FirstOrDefault(each => each is { Length: > 0 });
+        string where = failed.Member.Length == 0 ? "in a check" : $"on {failed.Member}";
+        string retry = context.Rollout.NeedsPerson
+            ? "To try it again, run kubectl kv restart."
+            : "A Job checks it again later, or run kubectl kv restart.";
+        return new ClusterAction.Blocked(
+            Obstacle.RolloutStalled,
+            $"The change of {fields ?? "the spec"} failed {where}: {failed.Error.TrimEnd('.')}. Each member keeps " +
+            $"the settings with which it last served. Fix or revert the change. {retry}");
+    }
+
+    /// <summary>Whether the member's old settings differ from those of the spec, so that there is a choice.</summary>
+    public static bool HasOtherTemplate(PlanContext context, string name) =>
+        context.Members.Any(member => member.Name == name && context.Rollout.WayBackOf(member) is not null);
+
+    /// <summary>The record after the API server has refused the pod of a member that
+    /// <see cref="HasOtherTemplate"/>. If the refusal lasts, that template is tried.</summary>
+    /// <param name="wouldSpecCure">Whether the settings of the spec are known to be accepted. Old ones then give way
+    /// at once. Any other refusal may pass, and must not take a change out of its window.</param>
+    public static ClusterRecord OnRefusal(PlanContext context, string name, string error, bool wouldSpecCure)
+    {
+        ClusterRecord record = context.Observed.Record;
+        MemberContext member = context.Members.First(each => each.Name == name);
+        TimeSpan? down = context.Now - (member.Record.SilentSince ?? member.Record.Since);
+        bool hasLasted = down >= context.Desired.Times.FailingBeforeChange;
+        bool hadNewSettings = context.Rollout.NextFor(name) is null;
+        if (hadNewSettings)
+        {
+            return hasLasted
+                ? record.Failing(name, context.Rollout.Fail(member, $"the API server refuses its pod: {error}"))
+                : record;
+        }
+
+        bool givesWay = wouldSpecCure || hasLasted;
+        return givesWay && context.Rollout.MayTry ? record.Rolling(name, context.Desired.Template) : record;
+    }
+
+    internal static ClusterAction? Change(PlanContext context, MemberContext member, ObservedPod pod)
+    {
+        if (pod.NodeDownSince is not null)
+            return null;
+        return member.IsUpdated ? TakeBack(context, member, pod) : Advance(context, member, pod);
+    }
+
+    /// <summary>Records a template once the member has been stable with it. The record of a rollout that the spec no
+    /// longer asks for is dropped, so that the same change must begin again.</summary>
+    internal static MemberRecord Refresh(PlanContext context, MemberContext member, MemberRecord record)
+    {
+        bool isFailing =
+            member.Pod is { IsTerminating: false, NodeDownSince: null, Trouble: not PodProblem.Unschedulable } &&
+            (member.IsDown || (member is { IsVoter: true, IsHealthy: false } && context.Quorum.Holds));
+        record = record with { FailingSince = isFailing ? record.FailingSince ?? context.Now : null };
+        if (member is not { IsHealthy: true, Pod: { IsTerminating: false, ReadySince: { } since } pod })
+            return record;
+        return record with
+        {
+            Served = ServedBy(context, member, pod.Template, readyFor: context.Now - since),
+            RolledTo = record.RolledTo == context.Desired.Template ? record.RolledTo : "",
+        };
+    }
+
+    /// <summary>A failure ends with the change, or when the template has worked after all.</summary>
+    internal static FailedRollout? FailureToKeep(PlanContext context) =>
+        context.Observed.Record.FailedRollout is { } failed && failed.Template == context.Desired.Template &&
+        context.Members.Any(member => member.Record.Served != failed.Template)
+            ? failed with
+            {
+                IsConfirmed = failed.IsConfirmed ||
+                    context.Members.Any(each => each.Name == failed.Member && each.IsHealthy && each.IsOutdated),
+            }
+            : null;
+
+    private static string ServedBy(PlanContext context, MemberContext member, string template, TimeSpan readyFor)
+    {
+        string before = member.Record.Served;
+
+        // The memory may fill only after the member has counted as stable.
+        if (member.IsUpdated && LoweredLimits.ExceededBy(context, member) is { } exceeded)
+            return before == template || before.Length == 0 ? exceeded.Earlier.Hash : before;
+        bool isProven = before.Length == 0 || readyFor >= context.Desired.Times.StableBeforeNext ||
+            context.Members.Any(other => other.Record.Served == template);
+        return isProven ? template : before;
+    }
+
+    private static ClusterAction.DeletePod? TakeBack(PlanContext context, MemberContext member, ObservedPod pod)
+    {
+        if (context.Rollout.WayBackOf(member) is not { } back || !HasFailed(context, member, pod, back))
+            return null;
+        string error = LoweredLimits.ExceededBy(context, member)?.Cause ??
+            (pod.ProblemText.Length > 0 ? pod.ProblemText : "it did not become healthy");
+        return Delete(pod, $"It goes back to its old settings, because with the new ones {error.TrimEnd('.')}.") with
+        {
+            Failure = context.Rollout.Fail(member, error),
+        };
+    }
+
+    private static ClusterAction.DeletePod? Advance(PlanContext context, MemberContext member, ObservedPod pod)
+    {
+        if (!member.IsDown || pod.IsAdvancing)
+            return null;
+        PodTemplate? own = context.Rollout.NextFor(member.Name);
+        if (own is null || (pod.Template != own.Hash && pod.Template != own.BuildsAs))
+            return Delete(pod, "The pod is not running, and its settings are outdated.");
+
+        // The usual delay protects members that serve. This one cannot serve with its old settings. While an upgrade
+        // awaits its snapshot, the new image is held back, and new pods would only keep that snapshot from hurrying.
+        bool retriesEarly = pod.AwaitsDroppedObject && UpgradeRules.AwaitingSnapshot(context) is null &&
+            context.Now - context.Rollout.Failure?.At >= context.Desired.Times.BetweenTriesWithoutWayBack;
+        bool mayTry = context.Rollout.MayTry || retriesEarly;
+        if (!mayTry || !IsStuck(context, member, pod, own))
+            return null;
+        string why = pod.AwaitsDroppedObject
+            ? "Its old settings name something that no longer exists, so it gets the new ones."
+            : "It keeps failing, so it gets the new settings.";
+        return Delete(pod, why) with { RollsTo = context.Desired.Template };
+    }
+
+    private static ClusterAction.DeletePod Delete(ObservedPod pod, string why) =>
+        new(pod.Member, pod.Uid, pod.Version, why);
+
+    private static bool HasFailed(PlanContext context, MemberContext member, ObservedPod pod, PodTemplate back)
+    {
+        if (pod.Inspection is not null || IsCrowdedOut(pod, back))
+            return false;
+        if (member.IsHealthy)
+        {
+            bool staysUnready =
+                pod.ReadySince is null && context.Now - pod.CreatedAt >= context.Desired.Times.RollDeadline;
+            bool takesNoWrites = LoweredLimits.ExceededBy(context, member) is not null;
+            return (staysUnready || takesNoWrites) && context.AllowsStopOf(member);
+        }
+
+        // With the old settings, a long start or a repair would only begin again.
+        return pod.IsFinished || (!pod.IsAdvancing && member.FailingFor >= PatienceWith(context, pod));
+    }
+
+    /// <summary>How long a member may fail with new settings before it gets its old ones back.</summary>
+    private static TimeSpan PatienceWith(PlanContext context, ObservedPod pod)
+    {
+        (ClusterRecord record, PlanTimeouts times) = (context.Observed.Record, context.Desired.Times);
+
+        // If a rollout has stopped the member, its old settings are known to work. Otherwise a slow start may finish.
+        bool wasServing = record.MembersBeforeRoll.Length > 0;
+        bool runsWithoutError = pod is { AwaitsStart: false, Trouble: PodProblem.None };
+        if (runsWithoutError)
+            return wasServing || context.Quorum.Holds ? times.RollDeadline : times.LearnerDeadline;
+
+        bool othersNeedItsVote = !context.Quorum.Holds && context.Members.Count >= 3;
+        if (othersNeedItsVote)
+            return PatienceInOutage(context, pod, wasServing);
+
+        // The usual case: an exit is an error, but a pull, a mount or a free node may only take time.
+        return Exits(pod) ? times.FailingBeforeChange : times.RollDeadline;
+    }
+
+    private static TimeSpan PatienceInOutage(PlanContext context, ObservedPod pod, bool wasServing)
+    {
+        TimeSpan brief = context.Desired.Times.FailingBeforeChange;
+        bool cannotRun = Exits(pod) || pod.Trouble == PodProblem.Unschedulable;
+        if (cannotRun)
+            return wasServing ? TimeSpan.Zero : brief;
+        if (wasServing)
+            return brief;
+
+        // A slow pull or mount must not defeat every attempt, so each attempt gets longer.
+        int attempt = 1 + (context.Observed.Record.FailedRollout?.Attempts ?? 0);
+        return brief * 2 * attempt;
+    }
+
+    private static bool IsStuck(PlanContext context, MemberContext member, ObservedPod pod, PodTemplate own)
+    {
+        PlanTimeouts times = context.Desired.Times;
+        if (pod.AwaitsDroppedObject)
+            return true;
+        if (pod.IsFinished || IsCrowdedOut(pod, own))
+            return false;
+        if (member.Record.Phase == MemberPhase.Joining && !member.IsVoter && pod.Trouble != PodProblem.None)
+            return true;
+        return member.FailingFor >=
+            (Exits(pod) ? times.FailingBeforeChange : pod.AwaitsStart ? times.SilentBeforeRestart : times.RollDeadline);
+    }
+
+    /// <summary>Whether the pod would lack a node with either template, as during a drain.</summary>
+    private static bool IsCrowdedOut(ObservedPod pod, PodTemplate old) =>
+        pod.Trouble == PodProblem.Unschedulable && !old.HasOtherPlacement;
+
+    /// <summary>Whether the pod has met an error, as opposed to waiting for a node, a volume or its data.</summary>
+    private static bool Exits(ObservedPod pod) => pod.Trouble
+        is PodProblem.Crashing or PodProblem.OutOfMemory or PodProblem.InitFailing or PodProblem.ImageMissing;
+}

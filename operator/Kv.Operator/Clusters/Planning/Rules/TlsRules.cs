@@ -1,0 +1,228 @@
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Planning.Context;
+using static Kv.Operator.Clusters.Model.IssuerStep;
+using static Kv.Operator.Clusters.Model.TlsMode;
+
+namespace Kv.Operator.Clusters.Planning.Rules;
+
+/// <summary>Turns TLS on and off and changes its issuer. Each step only changes the record; the pod template follows
+/// from it, and the rolling update does the rest. A change can be reversed at every step.
+/// <code>
+/// Plain ◄─ roll ─► PlainPreferred ◄─ peer URLs ─► TlsPreferred ◄─ roll ─► Tls
+/// </code></summary>
+/// <remarks>A change starts when spec.tls differs from status.tls, which stores the <see cref="TlsMode"/> and
+/// <see cref="IssuerStep"/> of each port. A port moves one mode at a time, because only members in neighboring modes
+/// can talk to each other. To turn TLS on, the members first restart one by one to accept both TLS and plain text. Once
+/// all are updated and healthy, the operator switches to TLS without a restart, and for the peer port updates each
+/// member's peer URL. Finally the members restart to refuse plain text. For the client port, that step waits until no
+/// member has seen a plain-text client for <c>TrustSettling</c>, unless the user forces it. Turning TLS off takes the
+/// same steps in reverse. To change the issuer, the members restart to mount the <c>TlsBridge</c> Secret. It gets the
+/// new CA and then the new certificate, each followed by a wait of <c>TrustSettling</c> for the pods to load it, and
+/// the members restart again to mount the new issuer's Secret. Every step is stored in the status before a pod changes,
+/// so a restarted operator continues from there; if the status is lost, the modes are derived from the pods. No step
+/// times out: a stalled change waits, and the cluster keeps running in the intermediate mode.</remarks>
+public static class TlsRules
+{
+    private static readonly TimeSpan Recheck = TimeSpan.FromSeconds(3);
+
+    /// <summary>Runs before the rules that create pods, because the pod template depends on the TLS record.</summary>
+    public static ClusterAction? Advance(PlanContext context) =>
+        context.Observed.Record.Tls is { } record && record != context.Desired.TlsOfTemplate
+            ? context.Wait("the status to show how the members use TLS")
+            : Steps(context).FirstOrDefault(step => !step.IsPassive);
+
+    /// <summary>A cluster that only waits for its rollout window stays ready, as with any other setting.</summary>
+    public static ClusterAction? Await(PlanContext context) => Steps(context)
+        .Where(step => step != AwaitWindow(context)).OrderBy(step => step is not ClusterAction.Blocked)
+        .FirstOrDefault();
+
+    public static ClusterAction? UpdatePeerUrl(PlanContext context)
+    {
+        if (context.Observed.Record.Tls?.Peer is not { } state || Misaddressed(context, state) is not { } entry)
+            return null;
+        TlsMode refusing = state.UsesTls ? Plain : Tls;
+        return context is { Quorum.AreAllHealthy: true, DoViewsAgree: true } &&
+            context.Members.All(member => member.Pod?.PeerPort != refusing)
+            ? new ClusterAction.UpdatePeerUrl(
+                entry.Member, entry.Id, $"Its peers now use {NameOf(state.UsesTls)} to reach it.")
+            : null;
+    }
+
+    /// <summary>The clients that the next step of the client port would cut off.</summary>
+    public static IEnumerable<string> ClientsToWaitFor(PlanContext context) =>
+        from desired in context.Desired.Tls
+        where desired is { Port: TlsPort.Client, Mode: not TlsPreferred }
+        from user in context.Observed.PortUsers
+        where user.HasTls == (desired.Mode == Plain)
+        select user.Name;
+
+    /// <summary>Derives the record from the pods, after the cluster has formed or its status was lost.</summary>
+    internal static TlsRecord Recall(PlanContext context)
+    {
+        TlsRecord record = context.Desired.TlsOfTemplate;
+        foreach (DesiredTls desired in context.Desired.Tls)
+        {
+            TlsMode[] modes =
+            [
+                .. context.Observed.Pods.Where(pod => pod.IsOurs || pod.IsLeftOver)
+                    .Select(pod => pod.ModeOf(desired.Port)).OfType<TlsMode>().Distinct(),
+            ];
+            TlsMode mode = modes switch
+            {
+                [] => record.Of(desired.Port).Mode,
+                [Plain or Tls] => modes[0],
+                _ when modes.Contains(Plain) => PlainPreferred,
+                _ => modes.Contains(Tls) || desired.Mode != Plain ? TlsPreferred : PlainPreferred,
+            };
+            record = record.With(desired.Port, new TlsState(mode));
+        }
+
+        return record;
+    }
+
+    private static IEnumerable<ClusterAction> Steps(PlanContext context) => context.Observed.Record.Tls is { } record
+        ? context.Desired.Tls.Select(desired => Step(context, desired, record.Of(desired.Port))).OfType<ClusterAction>()
+        : [];
+
+    private static ClusterAction? Step(PlanContext context, DesiredTls desired, TlsState state)
+    {
+        if (state.Step != None || (desired.HasNewIssuer && state.UsesTls))
+            return ChangeIssuer(context, desired, state);
+        if (state.Mode == desired.Mode)
+            return null;
+
+        var next = new TlsState(state.Mode < desired.Mode ? state.Mode + 1 : state.Mode - 1);
+        ClusterAction? obstacle = (state.AcceptsBoth, next.AcceptsBoth) switch
+        {
+            (false, _) => BeforeAcceptingBoth(context, desired),
+            (true, true) => UnlessRefused(context, desired, AwaitCertificates(context) ?? AwaitRoll(context)),
+            _ => BeforeRefusing(context, desired, state, next.Mode),
+        };
+        string port = desired.Port.ToString().ToLowerInvariant();
+        return obstacle ?? new ClusterAction.SwitchTls(desired.Port, next, (state.AcceptsBoth, next.AcceptsBoth) switch
+        {
+            (false, _) => $"The {port} port will accept both TLS and plain text.",
+            (true, true) => $"The {port} port accepts both, and {NameOf(next.UsesTls)} is now used on it.",
+            _ => $"The {port} port will accept only {NameOf(next.UsesTls)}.",
+        });
+    }
+
+    private static ClusterAction? BeforeAcceptingBoth(PlanContext context, DesiredTls desired)
+    {
+        if (UnlessRefused(context, desired, AwaitCertificates(context)) is { } obstacle)
+            return obstacle;
+
+        // The members may lack a quorum because some use TLS and others plain text. Accepting both repairs that.
+        if (context.Observed.Members is null)
+            return context.HasLostQuorum ? null : context.Wait("a quorum of voters");
+        if (context.Ready.FirstOrDefault(member => member.Answer is { PortUsers: null }) is { } old)
+            return Refuse(desired, $"the image of {old.Name} cannot serve both on one port. Upgrade the cluster first");
+        if (desired.LeavesNoLogin && context.Observed.IsAuthEnabled is null)
+            return context.Wait("a member to say whether authentication is on");
+        return desired.LeavesNoLogin && context.Observed.IsAuthEnabled == true
+            ? Refuse(
+                desired,
+                "authentication is on, and the operator would have no login. Set spec.auth.enabled or secretName first")
+            : null;
+    }
+
+    private static ClusterAction? BeforeRefusing(PlanContext context, DesiredTls desired, TlsState state, TlsMode next)
+    {
+        // If a member still runs in the target mode, nothing can depend yet on the protocol that this mode refuses.
+        // Skipping the waits lets the user revert a stalled change.
+        bool isUndone = context.Members.Any(member => member.Pod?.ModeOf(desired.Port) == next) ||
+            (next == Plain && context.Members is [{ IsDown: true, Pod.Trouble: not PodProblem.None }]);
+        if (isUndone)
+            return null;
+        if (UnlessRefused(context, desired, AwaitRoll(context)) is { } obstacle)
+            return obstacle;
+        if (desired.Port == TlsPort.Peer)
+            return Misaddressed(context, state) is { } entry ? context.Wait($"the new URL of {entry.Member}") : null;
+        return desired.IsForced ? null : AwaitClients(context, hasTls: next == Plain);
+    }
+
+    // A member forgets its clients when it restarts, so each must have run for the whole period.
+    private static ClusterAction.Wait? AwaitClients(PlanContext context, bool hasTls)
+    {
+        TimeSpan period = context.Desired.Times.TrustSettling;
+        string quiet = $"{(long)period.TotalSeconds} seconds in which no client uses {NameOf(hasTls)}";
+        string users = string.Join(", ", ClientsToWaitFor(context));
+        if (users.Length > 0)
+        {
+            return new ClusterAction.Wait(
+                $"{quiet}. These still do: {users}. To cut them off, annotate the cluster with " +
+                $"kvoperator.io/refuse-clients={(hasTls ? "tls" : "plain")}",
+                Recheck);
+        }
+
+        if (context.Members.FirstOrDefault(member => member.Answer is { PortUsers: null }) is { } silent)
+            return new ClusterAction.Wait($"{silent.Name} to list its clients, which needs the role root", Recheck);
+        return context.Members.All(member => context.Now - member.Pod!.ReadySince >= period)
+            ? null
+            : new ClusterAction.Wait(quiet, Recheck);
+    }
+
+    private static ClusterAction ChangeIssuer(PlanContext context, DesiredTls desired, TlsState state)
+    {
+        if (desired.LocksOutUsers && state.Step is None or Copying)
+        {
+            return Refuse(
+                desired,
+                "only the operator's CA issues the certificates of KvUsers. Move their clients to " +
+                "spec.tls.client.users, and delete the KvUsers");
+        }
+
+        (ClusterAction? obstacle, IssuerStep next, string what) = state.Step switch
+        {
+            None => (UnlessRefused(context, desired, AwaitBridge(context, desired, TimeSpan.Zero)), Copying,
+                "the members restart with a copy of the old certificate"),
+            Copying when !desired.HasNewIssuer => (null, Leaving, "the change was withdrawn"),
+            Copying => (AwaitRoll(context), Trusting, "the members trust both CAs"),
+            Trusting => (AwaitBridge(context, desired, context.Desired.Times.TrustSettling) ?? AwaitRoll(context),
+                Presenting, "the members present the new certificate"),
+            Presenting => (AwaitBridge(context, desired, context.Desired.Times.TrustSettling), Leaving,
+                "the members restart, and trust only the new CA"),
+            _ => (AwaitRoll(context), None, "the change is complete"),
+        };
+        return obstacle ?? new ClusterAction.SwitchTls(
+            desired.Port, state with { Step = next }, $"Changing the issuer in {desired.Field}: {what}.")
+        {
+            DropsBridge = next == None,
+        };
+    }
+
+    private static ClusterAction.Wait? AwaitBridge(PlanContext context, DesiredTls desired, TimeSpan age) =>
+        AwaitCertificates(context) ??
+        (context.Observed.BridgedAt.TryGetValue(desired.Port, out DateTimeOffset at) && context.Now - at >= age
+            ? null
+            : new ClusterAction.Wait($"all pods to load the changed certificates of {desired.Field}", Recheck));
+
+    private static ClusterAction.Wait? AwaitCertificates(PlanContext context) =>
+        context.Observed.AreCertificatesReady ? null : context.Wait("the certificates in spec.tls");
+
+    private static ClusterAction.Wait? AwaitRoll(PlanContext context)
+    {
+        if (context.Members.All(member => member is { IsUpdated: true, IsHealthy: true }))
+            return null;
+        return AwaitWindow(context) ?? context.Wait("all members to be healthy with the new TLS settings");
+    }
+
+    private static ClusterAction.Wait? AwaitWindow(PlanContext context) =>
+        context.IsRolloutDeferred && context.Ready.Any(member => member.IsOutdated)
+            ? new ClusterAction.Wait($"the rollout window at {context.Desired.NextWindow:u}", Recheck)
+            : null;
+
+    private static ClusterAction? UnlessRefused(PlanContext context, DesiredTls desired, ClusterAction? next) =>
+        context.IsAdopting || context.Others.Any()
+            ? Refuse(desired, "etcd members belong to the cluster, and the operator cannot change their ports")
+            : next;
+
+    private static ClusterAction.Blocked Refuse(DesiredTls desired, string why) =>
+        new(Obstacle.TlsChangeRefused, $"The change of {desired.Field} is on hold, because {why}.");
+
+    private static MemberEntry? Misaddressed(PlanContext context, TlsState state) =>
+        context.Observed.Members?.FirstOrDefault(entry =>
+            entry.IsOurs && entry.PeerUrl.StartsWith("https:", StringComparison.Ordinal) != state.UsesTls);
+
+    private static string NameOf(bool isTls) => isTls ? "TLS" : "plain text";
+}

@@ -1,0 +1,132 @@
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Planning.Context;
+
+namespace Kv.Operator.Clusters.Planning.Rules;
+
+/// <summary>Requires a verified snapshot before any member changes version. Until then the desired image remains the
+/// current one, so repairs and other changes continue. A rollback to that image needs no snapshot.</summary>
+public static class UpgradeRules
+{
+    /// <summary>Reports once that the snapshot is skipped because no destination is configured.</summary>
+    public static ClusterAction? SkipSnapshot(PlanContext context) =>
+        context.Desired.Upgrade is { TakesSnapshot: true, HasDestination: false } upgrade && RecordOf(context) is null
+            ? new ClusterAction.SkipSnapshot(
+                upgrade.From,
+                $"Upgrading to {upgrade.To} without a snapshot, because neither spec.upgrade.destination nor " +
+                "spec.snapshots is set.")
+            : null;
+
+    /// <summary>A member whose old image cannot be pulled needs the new one. Without a quorum, no snapshot can be taken
+    /// first.</summary>
+    public static ClusterAction? SkipForLostQuorum(PlanContext context)
+    {
+        MemberContext? stranded = FindStranded(context, context.Desired.Times.FailingBeforeChange);
+        return context.HasLostQuorum && stranded is not null && AwaitingSnapshot(context) is { } upgrade
+            ? Skip(upgrade, stranded)
+            : null;
+    }
+
+    /// <summary>With a quorum, the snapshot is taken at once for such a member, whatever the window. It is skipped only
+    /// if its Job lacks the old image too.</summary>
+    public static ClusterAction? HurryForMissingImage(PlanContext context)
+    {
+        MemberContext? stranded = FindStranded(context, context.Desired.Times.ImageMissingFor);
+        if (stranded is null || AwaitingSnapshot(context) is not { } upgrade)
+            return null;
+
+        bool hasTried = context.Now - RecordOf(context)?.At >= context.Desired.Times.FailingBeforeChange;
+        if (hasTried && context.Observed.UpgradeSnapshot is { IsOurs: true, LacksImage: true })
+            return Skip(upgrade, stranded);
+        return AdvanceSnapshot(context, upgrade) is { IsPassive: false } step ? step : null;
+    }
+
+    public static ClusterAction? TakeSnapshot(PlanContext context)
+    {
+        if (AwaitingSnapshot(context) is not { } upgrade)
+            return null;
+        if (context.IsRolloutDeferred && RecordOf(context) is null)
+            return null; // It would be out of date when the window opens.
+        return AdvanceSnapshot(context, upgrade);
+    }
+
+    /// <summary>The upgrade that waits for its snapshot; null if none does.</summary>
+    internal static DesiredUpgrade? AwaitingSnapshot(PlanContext context) =>
+        context.Desired.Upgrade is { TakesSnapshot: true, HasDestination: true } upgrade &&
+        RecordOf(context) is null or { Step: UpgradeSnapshotStep.Taking }
+            ? upgrade
+            : null;
+
+    private static ClusterAction AdvanceSnapshot(PlanContext context, DesiredUpgrade upgrade)
+    {
+        if (RecordOf(context) is not { } asked)
+            return Ask(context, upgrade, attempt: 1);
+
+        return context.Observed.UpgradeSnapshot switch
+        {
+            { HasOutdatedDestination: true, EndedAt: null } misplaced => new ClusterAction.DropSnapshot(
+                asked.Name,
+                misplaced.Uid,
+                misplaced.Version,
+                $"Recreating the snapshot {asked.Name} because its destination changed."),
+            { HasOutdatedDestination: true } => context.Wait(
+                $"the snapshot {asked.Name} to be deleted and recreated with the new destination"),
+            null => new ClusterAction.TakeSnapshot(
+                asked.Name,
+                asked.Attempt,
+                asked.At,
+                upgrade.From,
+                $"The upgrade to {upgrade.To} starts once the snapshot is verified."),
+            { IsOurs: false } => Ask(context, upgrade, asked.Attempt + 1),
+            { IsGood: true } => new ClusterAction.AcceptSnapshot(
+                asked.Name, $"The snapshot {asked.Name} is verified. The upgrade can start."),
+            { EndedAt: { } ended } when context.Now - ended >= context.Desired.Times.BetweenUpgradeSnapshots =>
+                Ask(context, upgrade, asked.Attempt + 1),
+            { EndedAt: not null } failed => Report(context, asked, upgrade, failed),
+            { Trouble.Length: > 0 } waiting => Report(context, asked, upgrade, waiting),
+            _ => context.Wait($"the snapshot {asked.Name} to complete before the upgrade to {upgrade.To}"),
+        };
+    }
+
+    /// <summary>Whether all members are updated and healthy, so that the snapshot record can be discarded.</summary>
+    internal static bool IsOver(PlanContext context) =>
+        context.Desired is { Upgrade: null, Problem: null } && context.Observed.Members is not null &&
+        context.Ready.All(member => member is { IsUpdated: true, IsHealthy: true });
+
+    /// <summary>The snapshot record for this upgrade. It is matched by source image, so it stays valid if the target
+    /// version changes halfway.</summary>
+    private static UpgradeSnapshot? RecordOf(PlanContext context) =>
+        context.Observed.Record.UpgradeSnapshot is { } known && known.From == context.Desired.Upgrade!.From
+            ? known
+            : null;
+
+    private static ClusterAction.TakeSnapshot Ask(PlanContext context, DesiredUpgrade upgrade, int attempt)
+    {
+        string name = $"{context.Desired.Name}-before-{upgrade.To}";
+        return new ClusterAction.TakeSnapshot(
+            attempt == 1 ? name : $"{name}-{attempt}",
+            attempt,
+            context.Now,
+            upgrade.From,
+            $"The upgrade to {upgrade.To} starts once the snapshot is verified.");
+    }
+
+    private static MemberContext? FindStranded(PlanContext context, TimeSpan atLeast) =>
+        context.Members.FirstOrDefault(member => member.Pod is { LacksImage: true } && member.FailingFor >= atLeast);
+
+    private static ClusterAction.SkipSnapshot Skip(DesiredUpgrade upgrade, MemberContext stranded) => new(
+        upgrade.From,
+        $"Upgrading to {upgrade.To} without a snapshot, because none can be taken, and {stranded.Name} cannot pull " +
+        "its old image.");
+
+    private static ClusterAction.Blocked Report(
+        PlanContext context, UpgradeSnapshot asked, DesiredUpgrade upgrade, ObservedUpgradeSnapshot found)
+    {
+        string wayOut = FindStranded(context, TimeSpan.Zero) is { } stranded
+            ? $" To give {stranded.Name} the new image without it, set spec.upgrade.snapshotBefore to false."
+            : "";
+        return new ClusterAction.Blocked(
+            Obstacle.UpgradeSnapshotFailed,
+            $"The upgrade to {upgrade.To} is on hold because the snapshot {asked.Name} has not succeeded. " +
+            found.Trouble + wayOut);
+    }
+}

@@ -1,0 +1,77 @@
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Entities;
+using Kv.Operator.Access.Credentials;
+using Kv.Operator.Api;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Memory;
+using Kv.Operator.Clusters.Observing.Readers;
+
+namespace Kv.Operator.Clusters.Preparing;
+
+/// <summary>Makes a cluster's CA and generated logins last as long as its data, so that they still work after a resume.
+/// The claims become additional owners of the Secrets, and Kubernetes deletes each only with its last owner.
+/// </summary>
+internal sealed class AuthorityKeeper(IKubernetesClient client, IClusterObjects objects)
+{
+    private const string MemoryKey = "authority owners";
+
+    public async Task KeepAsync(
+        ClusterLayout layout, ReconcileState reconcileState, CancellationToken cancellationToken)
+    {
+        bool hasAuthority = layout.Tls?.Client?.Issuer == CertificateIssuer.Operator
+            || layout.Tls?.Peer?.Issuer == CertificateIssuer.Operator;
+        if (!hasAuthority && !layout.IsAuthManaged)
+            return;
+
+        V1PersistentVolumeClaim[] claims =
+        [
+            .. (await objects.VolumesOfAsync(layout.Namespace, layout.Name, cancellationToken))
+                .Where(claim => claim.DeletionTimestamp() is null).OrderBy(claim => claim.Name()),
+        ];
+
+        // A rotation or new certificates may mean a new Secret.
+        KvClusterStatus? status = layout.Cluster.Status;
+        string state = $"{status?.AuthorityRotation} {status?.CertificatesExpireAt} {status?.Auth?.Enabled} " +
+            string.Join(' ', claims.Select(claim => claim.Uid()));
+        if (claims.Length == 0 || reconcileState.Applied.GetValueOrDefault(MemoryKey) == state)
+            return;
+        try
+        {
+            Task<V1Secret?> KeepAsync(string name) => client.ModifyAsync<V1Secret>(
+                name, layout.Namespace, secret => SetOwners(secret, layout, claims), cancellationToken);
+            foreach (string login in layout.IsAuthManaged ? GeneratedLogins.Secrets(layout) : [])
+                await KeepAsync(login);
+            if (!hasAuthority || await KeepAsync(layout.AuthoritySecret) is not null)
+                reconcileState.Applied[MemoryKey] = state;
+        }
+        catch (KubernetesException refused) when (!refused.IsConflict)
+        {
+            // A policy or a broken webhook must not stop repairs. At worst, a resumed cluster gets a new CA.
+            if (refused.IsForbidden)
+                reconcileState.Applied[MemoryKey] = state;
+        }
+    }
+
+    /// <summary>Call this when a KvCluster takes over the CA of an earlier one. Its manifest usually lacks the last
+    /// rotation request, and that difference must not start a rotation.</summary>
+    public static void MarkRotationHandled(V1Secret secret, ClusterLayout layout) =>
+        secret.SetAnnotation(Names.RotateAuthority, layout.Cluster.GetAnnotation(Names.RotateAuthority) ?? "");
+
+    private static bool SetOwners(V1Secret secret, ClusterLayout layout, V1PersistentVolumeClaim[] claims)
+    {
+        bool isOurs = secret.GetAnnotation(Names.ClusterUid) == layout.Uid;
+        int owners = claims.Count(claim => secret.IsOwnedBy(claim));
+        if (owners == (isOurs ? claims.Length : 0))
+            return false;
+
+        secret.SetAnnotation(Names.ClusterUid, layout.Uid);
+        secret.Metadata.OwnerReferences = [layout.Cluster.MakeOwnerReference(), .. claims.Select(ReferenceTo)];
+        if (!isOurs && secret.Name() == layout.AuthoritySecret)
+            MarkRotationHandled(secret, layout);
+        return true;
+    }
+
+    private static V1OwnerReference ReferenceTo(V1PersistentVolumeClaim claim) =>
+        new() { ApiVersion = "v1", Kind = "PersistentVolumeClaim", Name = claim.Name(), Uid = claim.Uid() };
+}

@@ -1,0 +1,66 @@
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Memory;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Observing.Readers;
+using Kv.Operator.Clusters.Volumes;
+using Kv.Operator.Resources.MemberPods;
+
+namespace Kv.Operator.Clusters.Preparing;
+
+/// <summary>Maintains two kinds of annotations on a cluster's claims: those that stop Argo CD from deleting them, and
+/// their <see cref="ClaimHome"/>. Neither affects a pod. It also keeps each log claim in sync with its data
+/// claim.</summary>
+internal sealed class ClaimKeeper(IKubernetesClient client)
+{
+    private const string MemoryKey = "refused claim annotations";
+
+    public async Task KeepAsync(
+        IClusterObjects objects, ClusterLayout layout, ReconcileState state, CancellationToken cancellationToken)
+    {
+        IReadOnlyList<V1PersistentVolumeClaim> claims =
+            await objects.VolumesOfAsync(layout.Namespace, layout.Name, cancellationToken);
+        foreach (V1PersistentVolumeClaim claim in claims)
+        {
+            string key = $"{MemoryKey} {claim.Name()}";
+            V1PersistentVolumeClaim? changed = ClusterLayout.MemberOfLog(claim.Name()) is null
+                ? Annotate(layout, claim)
+                : LogClaims.Follow(layout, claim, claims);
+            if (changed is null || state.Applied.GetValueOrDefault(key) == claim.ResourceVersion())
+                continue;
+
+            try
+            {
+                await client.PatchAsync(claim, changed, cancellationToken);
+            }
+            catch (KubernetesException refused)
+            {
+                // A policy or a broken webhook must not stop repairs. A refusal is retried when the claim changes.
+                if (refused.IsForbidden)
+                    state.Applied[key] = claim.ResourceVersion();
+            }
+        }
+    }
+
+    /// <returns>Null if nothing needs to change.</returns>
+    private static V1PersistentVolumeClaim? Annotate(ClusterLayout layout, V1PersistentVolumeClaim claim)
+    {
+        if (!layout.IsNamedIn(claim) || !layout.IsMemberClaim(claim.Name()) || claim.DeletionTimestamp() is not null)
+            return null;
+        ObservedVolume volume = ObservedStateReader.Read(claim, layout);
+        var here = ClaimHome.Of(layout, claim);
+        bool needsHome = volume is { IsOurs: true, IsStale: false, MarkedFor: not 0, Origin: VolumeOrigin.Here } &&
+            ClaimHome.Read(claim) != here;
+        if (!needsHome && MemberVolume.IsProtected(claim))
+            return null;
+
+        V1PersistentVolumeClaim changed = KubernetesJson.Clone(claim);
+        MemberVolume.Protect(changed);
+        if (needsHome)
+            changed.SetAnnotation(Names.Home, here.ToString());
+        return changed;
+    }
+}

@@ -1,0 +1,135 @@
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json.Nodes;
+using Kv.Operator.Api;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Observing.Readers;
+using Kv.Operator.Clusters.Recording;
+using Kv.Operator.Members;
+using Kvoperator;
+
+namespace Kv.Operator.Clusters.Preparing.ForMembers;
+
+/// <summary>Gives a cluster's members the quotas of its spec, and reads its largest prefixes for the status page.
+/// <para>Each member reports a fingerprint of its quotas with its status. If that differs from the spec's, the member
+/// gets the text, and stores it in its data directory. No pod changes, and a learner has its quotas before the same
+/// pass can promote it. A failure is reported as an event, and does not stop the plan.</para></summary>
+public sealed class PrefixQuotaKeeper
+{
+    public const string NotEnforced = "QuotasNotEnforced";
+
+    private const int RowsMax = 10;
+
+    private static readonly TimeSpan ReadInterval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
+
+    // Kubernetes deletes events after an hour, so a lasting failure is reported again.
+    private static readonly TimeSpan ReportInterval = TimeSpan.FromMinutes(30);
+
+    private readonly Dictionary<string, (DateTimeOffset At, string Fingerprint, string Why)> _failed = [];
+    private (DateTimeOffset At, string Why) _reported = (default, "");
+    private DateTimeOffset _readAt;
+    private volatile IReadOnlyList<PrefixRow> _largest = [];
+
+    /// <summary>The prefixes that use the most space. Any thread may read this property.</summary>
+    public IReadOnlyList<PrefixRow> Largest => _largest;
+
+    /// <summary>Formats the quotas as JSON. Members parse the text as YAML, and JSON is valid YAML.</summary>
+    public static string TextOf(IList<PrefixQuotaSpec>? quotas) => quotas is not { Count: > 0 }
+        ? ""
+        : $"[{string.Join(",\n", quotas.Select(JsonOf))}]";
+
+    public async Task KeepAsync(
+        V1KvCluster cluster,
+        Observation observation,
+        IMemberCalls calls,
+        IClusterEvents events,
+        CancellationToken token)
+    {
+        DateTimeOffset now = observation.Observed.Now;
+        string text = TextOf(cluster.Spec.PrefixQuotas);
+        string?[] faults = cluster.Spec.Paused == true
+            ? []
+            : await Task.WhenAll(
+                observation.Observed.Answers.Select(each => SendAsync(each, text, observation, calls, token)));
+        string why = string.Join(' ', faults.OfType<string>());
+        if (why.Length > 0 && (why != _reported.Why || now - _reported.At > ReportInterval))
+        {
+            events.Publish(cluster, isWarning: true, NotEnforced, why);
+            _reported = (now, why);
+        }
+
+        if (now - _readAt >= ReadInterval && observation.PreferredEndpoint(isOwn: true) is { } voter)
+        {
+            _readAt = now;
+            bool counts =
+                observation.Observed.Answers.Any(each => each.Member == voter.Member && each.Quotas is not null);
+            _largest = counts ? await ReadAsync(voter, calls, token) : [];
+        }
+    }
+
+    private static string JsonOf(PrefixQuotaSpec quota)
+    {
+        var json = new JsonObject { ["prefix"] = quota.Prefix, ["size"] = quota.Size, ["mode"] = $"{quota.Mode}" };
+        if (quota.HistorySize is { } history)
+            json["historySize"] = history;
+        return json.ToJsonString();
+    }
+
+    private static async Task<IReadOnlyList<PrefixRow>> ReadAsync(
+        MemberEndpoint voter, IMemberCalls calls, CancellationToken token)
+    {
+        try
+        {
+            PrefixesResponse usage = await calls.CallAsync(
+                voter,
+                "list its prefixes",
+                async (invoker, options) =>
+                    await new StoreUsage.StoreUsageClient(invoker).PrefixesAsync(new(), options),
+                token);
+            return [.. usage.Prefixes.OrderByDescending(each => each.Bytes + each.HistoryBytes).Take(RowsMax)];
+        }
+        catch (MemberCallException)
+        {
+            return []; // The status reports a member that refuses the operator or does not answer.
+        }
+    }
+
+    /// <returns>Why the member lacks the quotas; null if it has them.</returns>
+    private async Task<string?> SendAsync(
+        ObservedMemberStatus member, string text, Observation observation, IMemberCalls calls, CancellationToken token)
+    {
+        string wanted =
+            text is "" ? "none" : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)))[..16];
+        bool isOwnChoice = text is "" && member.Quotas is null or "file";
+        if (member.Quotas == wanted || isOwnChoice || observation.EndpointOf(member.Member) is not { } endpoint)
+            return null;
+        if (member.Quotas is null)
+            return $"{member.Member} is etcd or an earlier release, which does not enforce spec.prefixQuotas.";
+        DateTimeOffset now = observation.Observed.Now;
+        lock (_failed)
+        {
+            var last = _failed.GetValueOrDefault(member.Member);
+            if (last.Fingerprint == wanted && now - last.At < RetryInterval)
+                return last.Why;
+            _failed.Remove(member.Member);
+        }
+
+        try
+        {
+            await calls.CallAsync(
+                endpoint,
+                "take spec.prefixQuotas",
+                async (invoker, options) =>
+                    await new StoreUsage.StoreUsageClient(invoker).SetQuotasAsync(new() { Quotas = text }, options),
+                token);
+            return null;
+        }
+        catch (MemberCallException refused)
+        {
+            lock (_failed)
+                _failed[member.Member] = (now, wanted, $"{refused.Message}.");
+            return $"{refused.Message}.";
+        }
+    }
+}

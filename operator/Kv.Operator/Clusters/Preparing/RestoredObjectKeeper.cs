@@ -1,0 +1,78 @@
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Entities;
+using Kv.Operator.Access.Certificates;
+using Kv.Operator.Access.Credentials;
+using Kv.Operator.Api;
+using Kv.Operator.Clusters.Configuration;
+
+namespace Kv.Operator.Clusters.Preparing;
+
+/// <summary>Adopts the Secrets, Services and other objects that a backup tool has restored. They have the labels of a
+/// cluster of this name, but the UID of an earlier KvCluster and no owner.</summary>
+internal sealed class RestoredObjectKeeper(IKubernetesClient client)
+{
+    /// <returns>The kinds and names of the adopted objects.</returns>
+    public async Task<IReadOnlyList<string>> AdoptAsync(ClusterLayout layout, CancellationToken cancellationToken)
+    {
+        string[] leaves =
+        [
+            layout.PeerTlsSecret, layout.ClientTlsSecret, layout.UserTlsSecret,
+            .. layout.Users.Select(layout.TlsSecretOf),
+        ];
+        string[] secrets = [.. GeneratedLogins.Secrets(layout), .. leaves, layout.AuthoritySecret];
+        bool hasSecrets = layout.Tls is not null || layout.IsAuthManaged;
+        bool hasCertificates = layout.Tls?.Client?.Issuer == CertificateIssuer.CertManager ||
+            layout.Tls?.Peer?.Issuer == CertificateIssuer.CertManager;
+
+        // The Services come last, because an unadopted Service is what makes the next pass repeat the adoption.
+        return
+        [
+            .. await AdoptAsync<V1Secret>(layout, hasSecrets ? secrets : [], cancellationToken),
+            .. await AdoptAsync<V1Certificate>(layout, hasCertificates ? leaves : [], cancellationToken),
+            .. await AdoptAsync<V1PodDisruptionBudget>(layout, [layout.Name], cancellationToken),
+            .. await AdoptAsync<V1NetworkPolicy>(layout, [layout.Name], cancellationToken),
+            .. await AdoptAsync<V1Service>(layout, [layout.PeerService, layout.ClientService], cancellationToken),
+        ];
+    }
+
+    /// <summary>Makes the cluster the owner of an object.</summary>
+    public static void Own(ClusterLayout layout, k8s.IKubernetesObject<V1ObjectMeta> entity)
+    {
+        entity.SetAnnotation(Names.ClusterUid, layout.Uid);
+        entity.Metadata.OwnerReferences = [layout.Cluster.MakeOwnerReference()];
+    }
+
+    private async Task<List<string>> AdoptAsync<TEntity>(
+        ClusterLayout layout, string[] names, CancellationToken cancellationToken)
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
+    {
+        var adopted = new List<string>();
+        foreach (string name in names)
+        {
+            bool isAdopted = false;
+            await client.ModifyAsync<TEntity>(
+                name, layout.Namespace, entity => isAdopted = TryAdopt(layout, entity), cancellationToken);
+            if (isAdopted)
+                adopted.Add($"{EntityKind.Of<TEntity>().Kind} {name}");
+        }
+
+        return adopted;
+    }
+
+    private static bool TryAdopt(ClusterLayout layout, k8s.IKubernetesObject<V1ObjectMeta> entity)
+    {
+        // An object with another owner is in use, or is about to be deleted with that owner.
+        bool hasOtherOwner = entity.Metadata.OwnerReferences is { Count: > 0 } && !entity.IsOwnedBy(layout.Cluster);
+        if (!layout.IsNamedIn(entity) || entity.GetAnnotation(Names.ClusterUid) == layout.Uid || hasOtherOwner ||
+            entity.DeletionTimestamp() is not null)
+        {
+            return false;
+        }
+
+        Own(layout, entity);
+        if (entity is V1Secret secret && entity.Name() == layout.AuthoritySecret)
+            AuthorityKeeper.MarkRotationHandled(secret, layout);
+        return true;
+    }
+}

@@ -1,0 +1,136 @@
+using System.Runtime.ExceptionServices;
+using System.Security.Cryptography;
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Entities;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
+using Kv.Operator.Clusters.Adoption;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Memory;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Observing.Readers;
+using Kv.Operator.Resources.Networking;
+
+namespace Kv.Operator.Clusters.Preparing;
+
+/// <summary>Reconciles the Services, PodDisruptionBudget and NetworkPolicy with server-side apply. An object is applied
+/// again only if its desired state changes or it is found to be deleted.</summary>
+public sealed class SharedObjectsReconciler(IKubernetesClient client)
+{
+    public async Task KeepAsync(
+        IClusterObjects objects,
+        ClusterLayout layout,
+        ReconcileState state,
+        int voters,
+        CancellationToken cancellationToken)
+    {
+        ForgetGone(objects, layout, state);
+        bool hasPolicy = layout.Spec.NetworkPolicy?.Enabled == true;
+
+        // Apply the remaining objects even if one is rejected.
+        ExceptionDispatchInfo?[] failures =
+        [
+            await TryAsync(ApplyAsync(SharedObjects.PeerService(layout), state, cancellationToken)),
+            await TryAsync(ApplyAsync(SharedObjects.ClientService(layout), state, cancellationToken)),
+            await TryAsync(KeepBudgetAsync(objects, layout, state, voters, cancellationToken)),
+            await TryAsync(
+                ApplyOrDeleteAsync(SharedObjects.NetworkPolicy(layout), hasPolicy, state, cancellationToken)),
+            await TryAsync(KeepAliasesAsync(layout, state, cancellationToken)),
+        ];
+        Array.Find(failures, failure => failure is not null)?.Throw();
+    }
+
+    private async Task KeepAliasesAsync(ClusterLayout layout, ReconcileState state, CancellationToken cancellationToken)
+    {
+        state.AreAliasesKept = false;
+        state.AreAliasesKept = await new ServiceAliases(client).KeepAsync(layout, state.Applied, cancellationToken);
+    }
+
+    private async Task KeepBudgetAsync(
+        IClusterObjects objects,
+        ClusterLayout layout,
+        ReconcileState state,
+        int voters,
+        CancellationToken cancellationToken)
+    {
+        bool hasBudget = (layout.Spec.Disruption ?? new DisruptionSpec()).Enabled;
+        await state.LastMember.RefreshAsync(objects, client, layout, voters, cancellationToken);
+        await ApplyOrDeleteAsync(
+            SharedObjects.Budget(layout, voters, state.LastMember.IsPinned), hasBudget, state, cancellationToken);
+    }
+
+    private static async Task<ExceptionDispatchInfo?> TryAsync(Task keeping)
+    {
+        try
+        {
+            await keeping;
+            return null;
+        }
+        catch (Exception refused) when (refused is KubernetesException or ObstacleException)
+        {
+            return ExceptionDispatchInfo.Capture(refused);
+        }
+    }
+
+    private static void ForgetGone(IClusterObjects objects, ClusterLayout layout, ReconcileState state)
+    {
+        foreach (string service in new[] { layout.PeerService, layout.ClientService })
+        {
+            if (objects.IsServiceGone(layout.Namespace, service))
+                state.Applied.TryRemove(KeyOf<V1Service>(service), out _);
+        }
+
+        string budget = KeyOf<V1PodDisruptionBudget>(layout.Name);
+        bool isGone = state.Applied.TryGetValue(budget, out string? last) && last.Length > 0 &&
+            objects.IsBudgetGone(layout.Namespace, layout.Name);
+        if (isGone)
+            state.Applied.TryRemove(budget, out _);
+    }
+
+    private async Task ApplyOrDeleteAsync<TEntity>(
+        TEntity desired, bool isWanted, ReconcileState state, CancellationToken cancellationToken)
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
+    {
+        if (isWanted)
+        {
+            await ApplyAsync(desired, state, cancellationToken);
+            return;
+        }
+
+        string key = KeyOf<TEntity>(desired.Name());
+        if (state.Applied.TryGetValue(key, out string? last) && last.Length == 0)
+            return;
+        TEntity? existing = await client.GetAsync<TEntity>(desired.Name(), desired.Namespace(), cancellationToken);
+        if (existing is not null && IsOurs(existing, desired))
+            await client.DeleteAsync(existing, cancellationToken);
+        state.Applied[key] = "";
+    }
+
+    private async Task ApplyAsync<TEntity>(TEntity desired, ReconcileState state, CancellationToken cancellationToken)
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
+    {
+        string key = KeyOf<TEntity>(desired.Name());
+        string hash = Convert.ToHexString(SHA256.HashData(KubernetesJson.SerializeToUtf8Bytes(desired)));
+        if (state.Applied.TryGetValue(key, out string? last) && last == hash)
+            return;
+
+        TEntity? existing = await client.GetAsync<TEntity>(desired.Name(), desired.Namespace(), cancellationToken);
+        if (existing is not null && !IsOurs(existing, desired))
+        {
+            throw new ObstacleException(
+                Obstacle.ForeignObject,
+                $"The {EntityKind.Of<TEntity>().Kind} {desired.Name()} already exists and does not belong to this " +
+                "cluster. Delete it, or give the KvCluster another name.");
+        }
+
+        await client.ApplyAsync(desired, Names.FieldManager, cancellationToken);
+        state.Applied[key] = hash;
+    }
+
+    private static bool IsOurs<TEntity>(TEntity existing, TEntity desired)
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
+        existing.GetAnnotation(Names.ClusterUid) == desired.GetAnnotation(Names.ClusterUid);
+
+    private static string KeyOf<TEntity>(string name) => $"{typeof(TEntity).Name}/{name}";
+}

@@ -1,0 +1,54 @@
+using Kv.Operator.Api;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Observing.Readers;
+using Kv.Operator.Clusters.Planning.Context;
+
+namespace Kv.Operator.Clusters.Recording;
+
+/// <summary>Builds the adoption status: its progress and the remaining original members.</summary>
+internal static class AdoptionReport
+{
+    public const string Joining = "Joining";
+
+    private const string Adopted = "Adopted";
+
+    public static KvAdoptionStatus? Make(PlanContext context, KvAdoptionStatus? before)
+    {
+        if (!context.Desired.Adopts)
+            return null;
+
+        bool isListed = context.Observed.Members is not null;
+        return new KvAdoptionStatus
+        {
+            Phase = PhaseOf(context),
+            Obstacles = context.Observed.Source is { Troubles: [_, ..] all } ? [.. all] : null,
+            AdoptedAt = context.Observed.Record.AdoptedAt?.UtcDateTime,
+            ForeignMembers = context.IsAdopting && !isListed
+                ? before?.ForeignMembers
+                : [.. context.Others.OrderBy(entry => entry.Id).Select(entry => Describe(context, entry))],
+        };
+    }
+
+    public static string PhaseOf(PlanContext context)
+    {
+        if (!context.IsAdopting)
+            return Adopted;
+        bool isComplete = context.HasFormed && context.Ready.Count() >= context.Desired.Replicas;
+        return (isComplete, context.Desired.IsAdoptionFinal) switch
+        {
+            (false, _) => Joining,
+            (true, false) => "AwaitingFinalize",
+            (true, true) => "Finalizing",
+        };
+    }
+
+    private static KvForeignMemberStatus Describe(PlanContext context, MemberEntry entry) => new()
+    {
+        Id = RecordConverter.FormatId(entry.Id),
+        Name = entry.PublishedName,
+        PeerUrl = entry.PeerUrl,
+        Role = entry.IsLearner ? "Learner" : entry.Id == context.LeaderId ? "Leader" : "Voter",
+        Healthy = context.IsHealthy(entry),
+        Version = context.AnswerOf(entry)?.Version,
+    };
+}

@@ -1,0 +1,93 @@
+using Kv.Operator.Api;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Planning.Context;
+using Kv.Operator.Clusters.Planning.Rules;
+using Kv.Operator.Sites.Planning;
+
+namespace Kv.Operator.Clusters.Recording;
+
+/// <summary>Derives all that is wrong with a cluster from what a pass has seen. The plan stops at the first rule that
+/// has an action, so its step alone would hide the rest.</summary>
+internal static class ClusterProblems
+{
+    /// <summary>These cost data or writes, so they come first, in this order.</summary>
+    private static readonly string[] Worst =
+    [
+        nameof(Obstacle.DataLost), nameof(Obstacle.Corrupt), nameof(Obstacle.QuorumLost), nameof(Obstacle.Replaced),
+        nameof(Obstacle.StoreFull), nameof(Obstacle.Sealed),
+    ];
+
+    /// <summary>What blocks the step comes first. That one is the reason of Degraded, for which scripts wait.</summary>
+    public static Problem[] Of(PlanContext context, Step step)
+    {
+        IEnumerable<Problem> all = From(step.Action, step.Beside)
+            .Concat(OfMembers(context, step))
+            .Concat(OfLaterRules(context))
+            .Concat(step.AdoptionDelay is { } delay ? [new Problem("AdoptionDelayed", delay)] : []);
+        return [.. all.Distinct()];
+    }
+
+    /// <summary>The list for the status, the worst first.</summary>
+    public static KvProblem[]? Rank(Problem[] problems) => problems.Length == 0 ? null :
+    [
+        .. problems.OrderBy(RankOf).Take(KvProblem.CountMax)
+            .Select(each => new KvProblem { Reason = each.Reason, Message = each.Message }),
+    ];
+
+    private static int RankOf(Problem problem) =>
+        Worst.Contains(problem.Reason) ? Array.IndexOf(Worst, problem.Reason) : Worst.Length;
+
+    // An invalid spec harms no member. It has the condition SpecValid.
+    private static IEnumerable<Problem> From(params ClusterAction?[] actions) => actions
+        .OfType<ClusterAction.Blocked>()
+        .Where(blocked => blocked.Obstacle != Obstacle.InvalidSpec)
+        .Select(blocked => new Problem(blocked.Obstacle.ToString(), blocked.Why));
+
+    private static IEnumerable<Problem> OfMembers(PlanContext context, Step step)
+    {
+        foreach (MemberContext member in context.Members)
+        {
+            if (member.Pod is { Trouble: not PodProblem.None } pod)
+                yield return new Problem($"Pod{pod.Trouble}", $"Pod {pod.Member} is not running: {pod.ProblemText}");
+        }
+
+        // Members that sleep, or that the operator cannot ask, are not known to be down.
+        bool lacksCertificates = context.Observed is { AreCertificatesReady: false, Members: null };
+        if (StatusReport.SleepOf(context) is null && !step.IsLockedOut && !lacksCertificates)
+        {
+            foreach (MemberContext member in context.Ready.Where(IsSilent))
+            {
+                string state = member.Pod is null ? "has no pod." : "is unhealthy. Check its pod and its log.";
+                yield return new Problem("MemberDown", $"{member.Name} {state}");
+            }
+        }
+
+        if (context.IsReplacing)
+            yield return new Problem("MemberReplacing", "A member has failed. Its replacement does not vote yet.");
+    }
+
+    private static bool IsSilent(MemberContext member) =>
+        !member.IsHealthy && member.Pod is not { Trouble: not PodProblem.None };
+
+    /// <summary>What the rules that only report would say if the plan reached them.</summary>
+    private static IEnumerable<Problem> OfLaterRules(PlanContext context)
+    {
+        bool isMeantToServe = context is { HasFormed: true, Desired: { IsDeleting: false, Problem: null } } &&
+            StatusReport.SleepOf(context) is null;
+        if (!isMeantToServe)
+        {
+            return From(
+                TemplateRules.ReportFailure(context),
+                context.Desired.StopsItself ? SourceRules.Report(context) : null);
+        }
+
+        return From(
+            TemplateRules.ReportFailure(context),
+            SourceRules.Report(context),
+            PromotionRules.Report(context),
+            AlarmRules.IsMakingRoom(context) ? null : AlarmRules.ReportFull(context),
+            VersionRules.Refuse(context),
+            UpgradeRules.TakeSnapshot(context),
+            VolumeRules.AwaitGrowth(context));
+    }
+}

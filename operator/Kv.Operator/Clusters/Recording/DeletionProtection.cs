@@ -1,0 +1,51 @@
+using System.Text.Json.Nodes;
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Operator.Api;
+
+namespace Kv.Operator.Clusters.Recording;
+
+/// <summary>Checks whether the API server enforces spec.deletionProtection. The operator has no permission to read the
+/// chart's admission policy or to try a deletion. The policy therefore also rejects a test annotation, which the
+/// operator tries to set in a dry run.</summary>
+public sealed class DeletionProtection
+{
+    public const string ConditionType = "DeletionProtected";
+
+    private static readonly TimeSpan WhileEnforced = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan WhileMissing = TimeSpan.FromSeconds(15);
+
+    private (bool IsEnforced, DateTimeOffset At)? _known;
+
+    /// <returns>Null if the cluster asks for no protection.</returns>
+    public async Task<bool?> CheckAsync(
+        IKubernetesClient client, V1KvCluster cluster, DateTimeOffset now, CancellationToken cancellationToken)
+    {
+        if (cluster.Spec.DeletionProtection != true)
+            _known = null;
+        else if (_known is not var (isEnforced, at) || now - at >= (isEnforced ? WhileEnforced : WhileMissing))
+            _known = (await IsRejectedAsync(client, cluster, cancellationToken), now);
+        return _known?.IsEnforced;
+    }
+
+    private static async Task<bool> IsRejectedAsync(
+        IKubernetesClient client, V1KvCluster cluster, CancellationToken cancellationToken)
+    {
+        var annotations = new JsonObject { [Names.TestProtection] = "true" };
+        var patch = new JsonObject { ["metadata"] = new JsonObject { ["annotations"] = annotations } };
+        try
+        {
+            await client.PatchAsync<V1KvCluster>(
+                cluster.Name(),
+                cluster.Namespace(),
+                new V1Patch(patch, V1Patch.PatchType.MergePatch),
+                new WriteOptions { DryRun = true },
+                cancellationToken);
+            return false;
+        }
+        catch (KubernetesException refused) when (refused.IsRefusal || refused.IsServerFault)
+        {
+            return refused.Message.Contains("deletion protection is enforced", StringComparison.Ordinal);
+        }
+    }
+}

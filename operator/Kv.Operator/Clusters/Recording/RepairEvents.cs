@@ -1,0 +1,26 @@
+using Kv.Operator.Api;
+
+namespace Kv.Operator.Clusters.Recording;
+
+/// <summary>Publishes one event for each repair that a member has made by itself, or cannot make.</summary>
+internal static class RepairEvents
+{
+    public static void Publish(KvClusterStatus? before, V1KvCluster written, IClusterEvents events)
+    {
+        foreach (KvMemberStatus member in written.Status.Members ?? [])
+        {
+            KvMemberStatus? known = before?.Members?.FirstOrDefault(each => each.Name == member.Name);
+            if (member.DamagedFile is { } file && file != known?.DamagedFile)
+            {
+                string advice = $"The {file} of {member.Name} is damaged or gone. Take a snapshot, and delete its PVC.";
+                events.Publish(written, isWarning: true, EventReasons.FileDamaged, advice);
+            }
+
+            if (member.RepairedAt is not { } time || time == known?.RepairedAt)
+                continue;
+            string text = $"{member.Name} repaired its damaged database or log at {time:u}. " +
+                "Read its log, and check its disk and its node's memory.";
+            events.Publish(written, isWarning: true, EventReasons.MemberRepaired, text);
+        }
+    }
+}

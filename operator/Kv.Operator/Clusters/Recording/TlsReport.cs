@@ -1,0 +1,45 @@
+using k8s.Models;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Planning.Context;
+using Kv.Operator.Clusters.Planning.Rules;
+using Kv.Operator.Resources.MemberPods;
+
+namespace Kv.Operator.Clusters.Recording;
+
+/// <summary>Builds status.tls.</summary>
+internal static class TlsReport
+{
+    public static KvTlsStatus? Make(ClusterLayout layout, PlanContext context, IReadOnlyList<V1Pod> pods)
+    {
+        if (context.Observed.Record.Tls is not { } record)
+            return null;
+        TlsSpec settings = KubernetesJson.Clone(TlsInForce.Settings(layout.Cluster, record) ?? new TlsSpec());
+
+        // If spec.tls was removed before the status recorded its settings, recover them from the running pods.
+        if (record.Client.HasCertificates)
+        {
+            settings.Client ??= new ClientTlsSpec
+            {
+                Issuer = CertificateIssuer.Secret,
+                SecretName = SecretOf(pods, "client-tls"),
+                RequireClientCertificate = pods.Any(pod => MemberPod.HasFlag(pod, NodeFlags.RequireClientCertificate)),
+            };
+        }
+
+        if (record.Peer.HasCertificates)
+            settings.Peer ??= new() { Issuer = CertificateIssuer.Secret, SecretName = SecretOf(pods, "peer-tls") };
+        string[] clients = record.Client.AcceptsBoth ? [.. TlsRules.ClientsToWaitFor(context)] : [];
+        return new KvTlsStatus
+        {
+            Client = TlsInForce.Write(record.Client),
+            Peer = TlsInForce.Write(record.Peer),
+            Settings = settings is { Client: null, Peer: null } ? null : settings,
+            Clients = clients.Length == 0 ? null : clients,
+        };
+    }
+
+    private static string? SecretOf(IEnumerable<V1Pod> pods, string volume) =>
+        pods.SelectMany(pod => pod.Spec.Volumes ?? []).FirstOrDefault(each => each.Name == volume)?.Secret?.SecretName;
+}

@@ -1,0 +1,81 @@
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Planning.Context;
+using Kv.Operator.Clusters.Planning.Rules;
+
+namespace Kv.Operator.Clusters.Status;
+
+/// <summary>The <c>FaultTolerant</c> condition: whether the voters are placed so that the quorum survives the loss of
+/// any one node or zone. It does not affect <c>Ready</c>, because a small Kubernetes cannot meet it.</summary>
+public sealed record FaultTolerance(bool IsTolerant, string Reason, string Message)
+{
+    public const string ConditionType = "FaultTolerant";
+
+    private const string TooFewMembers = nameof(TooFewMembers);
+
+    /// <summary>Whether too many voters share a node or zone, so that moving a member could help.</summary>
+    internal bool IsCrowded => !IsTolerant && Reason != TooFewMembers;
+
+    /// <returns>Null if the placement is not known.</returns>
+    public static FaultTolerance? Of(PlanContext context, KvClusterStatus? before)
+    {
+        if (!context.HasFormed || context.IsAdopting)
+            return null;
+        MemberContext[] voters =
+            [.. context.Members.Where(member => member.IsVoter || member.Record.Phase == MemberPhase.Ready)];
+        if (voters.Length < 3)
+            return new FaultTolerance(false, TooFewMembers, DescribeTooFew(context));
+
+        if (FindCrowd(voters, place => place.Node) is { } node)
+            return Crowded(context, "SharedNode", $"the node {node.Key}", node);
+        if (FindCrowd(voters, place => place.Zone) is { } zone)
+        {
+            bool isOnly = voters.All(member => member.Place is not { } place || place.Zone == zone.Key);
+            return Crowded(context, isOnly ? "SingleZone" : "SharedZone", $"the zone {zone.Key}", zone);
+        }
+
+        if (voters.All(member => member.Place is not null))
+            return new FaultTolerance(true, "Spread", "");
+
+        // A restarting member has no node for a moment. Keep the last condition, so that an alert's timer is not reset.
+        return ConditionOf(before) is { Reason: not TooFewMembers } last
+            ? new FaultTolerance(last.Status == "True", last.Reason ?? "", last.Message ?? "")
+            : null;
+    }
+
+    internal static V1Condition? ConditionOf(KvClusterStatus? status) =>
+        status?.Conditions?.FirstOrDefault(each => each.Type == ConditionType);
+
+    private static IGrouping<string, string>? FindCrowd(MemberContext[] voters, Func<Place, string> domainOf) => voters
+        .Where(member => member.Place is not null)
+        .GroupBy(member => domainOf(member.Place!), member => member.Name)
+        .FirstOrDefault(domain => domain.Key.Length > 0 && domain.Count() > Placement.ToleratedOf(voters.Length));
+
+    private static FaultTolerance Crowded(
+        PlanContext context, string reason, string domain, IEnumerable<string> members) => new(
+            false,
+            reason,
+            $"The loss of {domain} would cost the quorum, because it runs {string.Join(", ", members)}. " +
+            DescribeNextStep(context));
+
+    private static string DescribeNextStep(PlanContext context)
+    {
+        if (context.Members.FirstOrDefault(member => member.IsMoving) is { } moving)
+            return $"The operator is moving {moving.Name}.";
+        if (context.Desired is { SpreadsOverNodes: false, SpreadsOverZones: false })
+            return "The operator moves no member, because spec.scheduling sets an affinity or turns spreading off.";
+        if (context.Observed.UsableNodes is null)
+            return "The operator moves no member, because it cannot list the nodes.";
+        if (Placement.Of(context)?.BestToMove() is null)
+            return "No available node that spec.scheduling allows would end this risk.";
+        return PlacementRules.NextMoveAt(context) is { } time
+            ? $"The operator moves a member after {time:u}, once all members are healthy."
+            : "The operator will move a member.";
+    }
+
+    private static string DescribeTooFew(PlanContext context) => context.Observed.IsLastMemberPinned
+        ? "The only member's data would be lost with its node, so the PodDisruptionBudget blocks its eviction. " +
+            "To drain the node, set spec.replicas to 3."
+        : "A cluster with fewer than three voters needs all of them for a quorum.";
+}

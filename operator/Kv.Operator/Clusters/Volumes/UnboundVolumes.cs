@@ -1,0 +1,48 @@
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Operator.Clusters.Model;
+
+namespace Kv.Operator.Clusters.Volumes;
+
+/// <summary>Explains why a pod is waiting for its volume. The scheduler does not report that the claim's storage class
+/// is missing.</summary>
+internal static class UnboundVolumes
+{
+    private const string DefaultClass = "storageclass.kubernetes.io/is-default-class";
+
+    /// <summary>Returns the pod with the cause added to its problem description.</summary>
+    public static async Task<ObservedPod> ExplainAsync(
+        ObservedPod pod, V1PersistentVolumeClaim? claim, IKubernetesClient client, CancellationToken cancellationToken)
+    {
+        bool isWaiting = pod.Trouble == PodProblem.Unschedulable && claim is not null &&
+            string.IsNullOrEmpty(claim.Spec.VolumeName);
+        if (!isWaiting)
+            return pod;
+
+        string? missing = await MissingAsync(claim!.Spec.StorageClassName, client, cancellationToken);
+        return missing is null ? pod : pod with { ProblemText = $"{pod.ProblemText} ({missing})" };
+    }
+
+    private static async Task<string?> MissingAsync(
+        string? storageClass, IKubernetesClient client, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (storageClass is not null)
+            {
+                return await client.GetAsync<V1StorageClass>(storageClass, cancellationToken: cancellationToken) is null
+                    ? $"there is no storage class {storageClass}"
+                    : null;
+            }
+
+            var classes = await client.ListAsync<V1StorageClass>(cancellationToken: cancellationToken);
+            return classes.Any(each => each.GetAnnotation(DefaultClass) == "true")
+                ? null
+                : "there is no default storage class";
+        }
+        catch (KubernetesException refused) when (refused.IsForbidden)
+        {
+            return null; // a namespace-scoped operator may lack this permission
+        }
+    }
+}

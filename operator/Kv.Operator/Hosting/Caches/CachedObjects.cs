@@ -1,0 +1,126 @@
+using System.Collections.Concurrent;
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Hosting;
+using Kv.Kubernetes.Informers;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
+using Kv.Operator.Clusters.Observing.Readers;
+using Kv.Operator.Clusters.Status;
+
+namespace Kv.Operator.Hosting.Caches;
+
+/// <summary>Reads objects from the informer caches, which saves API requests but may be slightly stale.</summary>
+public sealed class CachedObjects : IClusterObjects
+{
+    private const string ByCluster = "cluster";
+
+    /// <summary>Without this cache, a storage class that forbids expansion would be fetched on every reconcile.
+    /// </summary>
+    private static readonly TimeSpan ClassesKeptFor = TimeSpan.FromMinutes(1);
+
+    private readonly Informer<V1KvCluster> _clusters;
+    private readonly IIndexedCache<V1Pod> _pods;
+    private readonly IIndexedCache<V1PersistentVolumeClaim> _volumes;
+    private readonly Informer<V1Service> _services;
+    private readonly Informer<V1PodDisruptionBudget> _budgets;
+    private readonly Informer<V1KvRestore> _restores;
+    private readonly IClusterObjects _live;
+    private readonly TimeProvider _clock;
+    private readonly ConcurrentDictionary<string, (bool? CanGrow, long At)> _classes = new();
+
+    /// <param name="runtime">Provides and starts the informers.</param>
+    /// <param name="namespaces">The watched namespaces; empty for all.</param>
+    /// <param name="live">Reads objects that are needed too rarely for an informer.</param>
+    /// <param name="clock">Expires the cached results of those reads.</param>
+    public CachedObjects(
+        OperatorRuntime runtime, IReadOnlyList<string> namespaces, IClusterObjects live, TimeProvider clock)
+    {
+        (_live, _clock) = (live, clock);
+        Clusters = new InformerOptions { Namespaces = namespaces };
+        Restores = Clusters with { IsOptional = true };
+        Parts = Clusters with { LabelSelector = Names.Cluster };
+        PresentParts = Parts with { MetadataOnly = true };
+        Informer<V1Pod> pods = runtime.GetInformer<V1Pod>(Parts);
+        Informer<V1PersistentVolumeClaim> volumes = runtime.GetInformer<V1PersistentVolumeClaim>(Parts);
+        pods.AddIndex(ByCluster, pod => KeysOf(pod));
+        volumes.AddIndex(ByCluster, claim => KeysOf(claim));
+        (_pods, _volumes) = (pods, volumes);
+        _clusters = runtime.GetInformer<V1KvCluster>(Clusters);
+        _restores = runtime.GetInformer<V1KvRestore>(Restores);
+        _restores.AddIndex(ByCluster, restore => [KeyOf(restore.Namespace() ?? "", restore.Spec.Cluster)]);
+        _services = runtime.GetInformer<V1Service>(PresentParts);
+        _budgets = runtime.GetInformer<V1PodDisruptionBudget>(PresentParts);
+    }
+
+    /// <summary>Selects the clusters to watch.</summary>
+    public InformerOptions Clusters { get; }
+
+    /// <summary>An installation with the CRDs or the roles of an earlier release has no KvRestores.</summary>
+    public InformerOptions Restores { get; }
+
+    /// <summary>Selects the pods and claims to watch.</summary>
+    public InformerOptions Parts { get; }
+
+    /// <summary>Selects the objects that are watched only for their existence.</summary>
+    public InformerOptions PresentParts { get; }
+
+    /// <summary>Maps an object to its cluster by label, because claims have no owner reference.</summary>
+    public static IEnumerable<ObjectKey> ClusterOf<TEntity>(TEntity entity)
+        where TEntity : k8s.IKubernetesObject<V1ObjectMeta> =>
+        entity.GetLabel(Names.Cluster) is { } cluster ? [new ObjectKey(entity.Namespace(), cluster)] : [];
+
+    public int CountClusters() => _clusters.Count;
+
+    /// <summary>Whether the status or the pods show that something is wrong, or a restore is under way.</summary>
+    public bool NeedsRepair(V1KvCluster cluster)
+    {
+        string key = KeyOf(cluster.Namespace() ?? "", cluster.Name());
+        if (!_restores.ByIndex(ByCluster, key).All(RestoreReader.IsOver))
+            return true;
+
+        int ready = _pods.ByIndex(ByCluster, key).Count(pod =>
+            pod.Status.Conditions?.Any(each => each is { Type: "Ready", Status: "True" }) == true);
+        bool isIdleOnPurpose = cluster.Status is { Phase: "Standby" or "Hibernated" or "Paused", Problems: null } &&
+            cluster.Status.ObservedGeneration == cluster.Generation();
+        return !(cluster.IsSettled() || isIdleOnPurpose) || ready < cluster.Status.ReadyReplicas;
+    }
+
+    public Task<V1KvCluster?> FindAsync(string @namespace, string name, CancellationToken cancellationToken) =>
+        Task.FromResult(
+            _clusters.Get(new ObjectKey(@namespace, name)) is { } current ? KubernetesJson.Clone(current) : null);
+
+    public Task<IReadOnlyList<V1Pod>> PodsOfAsync(
+        string @namespace, string cluster, CancellationToken cancellationToken) =>
+        Task.FromResult(_pods.ByIndex(ByCluster, KeyOf(@namespace, cluster)));
+
+    public Task<IReadOnlyList<V1PersistentVolumeClaim>> VolumesOfAsync(
+        string @namespace, string cluster, CancellationToken cancellationToken) =>
+        Task.FromResult(_volumes.ByIndex(ByCluster, KeyOf(@namespace, cluster)));
+
+    public Task<IReadOnlyList<V1KvRestore>> RestoresOfAsync(
+        string @namespace, string cluster, CancellationToken cancellationToken) =>
+        Task.FromResult(_restores.ByIndex(ByCluster, KeyOf(@namespace, cluster)));
+
+    public bool IsServiceGone(string @namespace, string name) => _services.Get(new ObjectKey(@namespace, name)) is null;
+
+    public bool IsBudgetGone(string @namespace, string name) => _budgets.Get(new ObjectKey(@namespace, name)) is null;
+
+    public async Task<bool?> CanGrowAsync(string? storageClass, CancellationToken cancellationToken)
+    {
+        string key = storageClass ?? "";
+        bool isKnown = _classes.TryGetValue(key, out (bool? CanGrow, long At) known) &&
+            _clock.GetElapsedTime(known.At) < ClassesKeptFor;
+        if (isKnown)
+            return known.CanGrow;
+        bool? canGrow = await _live.CanGrowAsync(storageClass, cancellationToken);
+        _classes[key] = (canGrow, _clock.GetTimestamp());
+        return canGrow;
+    }
+
+    private static IEnumerable<string> KeysOf<TEntity>(TEntity entity)
+        where TEntity : k8s.IKubernetesObject<V1ObjectMeta> =>
+        ClusterOf(entity).Select(key => KeyOf(key.Namespace ?? "", key.Name));
+
+    private static string KeyOf(string @namespace, string cluster) => $"{@namespace}/{cluster}";
+}

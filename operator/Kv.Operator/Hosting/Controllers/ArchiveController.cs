@@ -1,0 +1,37 @@
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Reconciliation;
+using Kv.Operator.Api;
+using Kv.Operator.Backups.Archives;
+using Kv.Operator.Clusters.Status;
+
+namespace Kv.Operator.Hosting.Controllers;
+
+/// <summary>The controller for the archives of clusters.</summary>
+public sealed class ArchiveController(ArchiveReconciler reconciler) : ClusterPartController(
+    cluster => cluster.Spec.Archive is not null || cluster.Status?.Archive is not null)
+{
+    /// <summary>Maps an archiver's pod to its cluster.</summary>
+    public static IEnumerable<ObjectKey> ClusterOf(V1Pod pod) =>
+        pod.GetLabel(ArchiverPod.Label) is { } cluster ? [new ObjectKey(pod.Namespace(), cluster)] : [];
+
+    public static bool IsFailing(V1KvCluster cluster) =>
+        StatusWriter.ConditionOf(cluster, ArchiveReconciler.ConditionType)?.Status == "False";
+
+    public override Task<ReconciliationResult<V1KvCluster>> DeletedAsync(
+        V1KvCluster entity, CancellationToken cancellationToken)
+    {
+        reconciler.Forget(entity);
+        return base.DeletedAsync(entity, cancellationToken);
+    }
+
+    protected override async Task<TimeSpan?> ReconcilePartAsync(V1KvCluster cached, CancellationToken token)
+    {
+        if (RoutineWork.IsCurrent)
+            return await reconciler.PollAsync(cached, token);
+
+        // One bucket can fail for a whole fleet. Those archives lead their queue, but their requests yield to repairs.
+        RoutineWork.IsCurrent = IsFailing(cached);
+        return await reconciler.ReconcileAsync(cached.Namespace() ?? "", cached.Name(), token);
+    }
+}

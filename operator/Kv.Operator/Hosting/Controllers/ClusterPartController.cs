@@ -1,0 +1,33 @@
+using Kv.Kubernetes;
+using Kv.Kubernetes.Reconciliation;
+using Kv.Operator.Api;
+
+namespace Kv.Operator.Hosting.Controllers;
+
+/// <summary>The controller for an optional feature of a cluster, such as its archive. The feature owns its own fields
+/// in the cluster's status.</summary>
+/// <param name="hasPart">Whether a cluster uses the feature. Other clusters are skipped, to save API requests.</param>
+public abstract class ClusterPartController(Func<V1KvCluster, bool> hasPart) : IEntityController<V1KvCluster>
+{
+    public async Task<ReconciliationResult<V1KvCluster>> ReconcileAsync(
+        V1KvCluster entity, CancellationToken cancellationToken)
+    {
+        try
+        {
+            TimeSpan? again = hasPart(entity) ? await ReconcilePartAsync(entity, cancellationToken) : null;
+            return ReconciliationResult<V1KvCluster>.Success(entity, again);
+        }
+        catch (KubernetesException conflict) when (conflict.IsConflict)
+        {
+            // The cluster controller writes the same status, most often while the cluster forms.
+            return ReconciliationResult<V1KvCluster>.Success(entity, TimeSpan.FromMilliseconds(200));
+        }
+    }
+
+    public virtual Task<ReconciliationResult<V1KvCluster>> DeletedAsync(
+        V1KvCluster entity, CancellationToken cancellationToken) =>
+        Task.FromResult(ReconciliationResult<V1KvCluster>.Success(entity));
+
+    /// <returns>The requeue delay; null for no requeue.</returns>
+    protected abstract Task<TimeSpan?> ReconcilePartAsync(V1KvCluster cached, CancellationToken token);
+}

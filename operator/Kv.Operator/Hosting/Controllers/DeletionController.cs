@@ -1,0 +1,83 @@
+using System.Diagnostics.CodeAnalysis;
+using k8s.Models;
+using Kv.Kubernetes.Hosting;
+using Kv.Kubernetes.Informers;
+using Kv.Kubernetes.Reconciliation;
+using Kv.Operator.Api;
+using Kv.Operator.Clusters.Deletion;
+using Kv.Operator.Hosting.CommandLine;
+using Kv.Operator.Resources.Jobs;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+
+namespace Kv.Operator.Hosting.Controllers;
+
+/// <summary>Connects a <see cref="DeletionWatch"/> to the runtime: passes it the deletions that the leader sees,
+/// retries their cleanup, and follows the Jobs that delete snapshot files.</summary>
+internal sealed class DeletionController : IEntityController<V1Job>, IAsyncDisposable
+{
+    private static readonly TimeSpan ShutdownGrace = TimeSpan.FromSeconds(2);
+
+    private readonly PeriodicTimer _timer = new(TimeSpan.FromMilliseconds(250));
+    private readonly CancellationTokenSource _stop = new();
+    private readonly DeletionWatch _deletions;
+    private readonly Task _running;
+
+    public DeletionController(
+        OperatorRuntime runtime, DeletionWatch deletions, IOptions<OperatorOptions> settings, ILogger logger)
+    {
+        _deletions = deletions;
+        var followed = new InformerOptions { Namespaces = settings.Value.Namespaces };
+        Follow<V1KvCluster>(runtime, followed);
+        Follow<V1KvSnapshot>(runtime, followed);
+        var options = new ControllerOptions
+        {
+            Name = "snapshotdeletion",
+            Informer = followed with { LabelSelector = ToolJob.Label },
+        };
+        runtime.AddController(this, options, builder => builder.Filter = ChangeFilters.Any);
+        _running = RunAsync(logger);
+    }
+
+    public async Task<ReconciliationResult<V1Job>> ReconcileAsync(V1Job entity, CancellationToken cancellationToken) =>
+        ReconciliationResult<V1Job>.Success(entity, await _deletions.Snapshots.FollowAsync(entity, cancellationToken));
+
+    public Task<ReconciliationResult<V1Job>> DeletedAsync(V1Job entity, CancellationToken cancellationToken) =>
+        Task.FromResult(ReconciliationResult<V1Job>.Success(entity));
+
+    /// <summary>Makes a last attempt, because the next leader does not know of these deletions. This is safe without
+    /// the lease: the cleanup touches only objects that still belong to the deleted owner.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        _timer.Dispose();
+        _stop.CancelAfter(ShutdownGrace);
+        await _running;
+        _stop.Dispose();
+    }
+
+    private void Follow<TEntity>(OperatorRuntime runtime, InformerOptions options)
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
+        runtime.GetInformer<TEntity>(options).OnChange(change =>
+        {
+            if (runtime.Working.IsCompleted)
+                _deletions.Observe(change);
+        });
+
+    [SuppressMessage("Design", "CA1031", Justification = "The top of a reconcile: a failure is logged and retried.")]
+    private async Task RunAsync(ILogger logger)
+    {
+        bool isRunning = true;
+        while (isRunning)
+        {
+            isRunning = await _timer.WaitForNextTickAsync();
+            try
+            {
+                await _deletions.AdvanceAsync(_stop.Token);
+            }
+            catch (Exception failure)
+            {
+                Log.CleanupFailed(logger, failure.Message);
+            }
+        }
+    }
+}

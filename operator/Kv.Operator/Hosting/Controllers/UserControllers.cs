@@ -1,0 +1,132 @@
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Client;
+using Kv.Kubernetes.Configuration;
+using Kv.Kubernetes.Hosting;
+using Kv.Kubernetes.Informers;
+using Kv.Kubernetes.Metrics;
+using Kv.Kubernetes.Reconciliation;
+using Kv.Operator.Access.Users;
+using Kv.Operator.Api;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Hosting.CommandLine;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+
+namespace Kv.Operator.Hosting.Controllers;
+
+/// <summary>The controllers for KvUsers. All users of a cluster are reconciled together, under the cluster's queue key.
+/// The per-KvUser controller only reports a missing cluster and runs the finalizer.</summary>
+internal sealed class UserControllers
+    : IEntityController<V1KvCluster>, IEntityController<V1KvUser>, IEntityFinalizer<V1KvUser>, IDisposable
+{
+    private const string ByCluster = "cluster";
+
+    /// <summary>Multiplies the operator's API rate limit, because a new user takes three requests. These controllers
+    /// have a separate rate limiter, so that many new users cannot delay a cluster's repair.</summary>
+    private const int RateFactor = 3;
+
+    private readonly KubernetesApiClient _client;
+    private readonly AuthReconciler _reconciler;
+    private readonly UserStatus _statuses;
+    private readonly Informer<V1KvCluster> _clusters;
+    private readonly Informer<V1KvUser> _users;
+
+    public UserControllers(IServiceProvider services, OperatorRuntime runtime, IOptions<OperatorOptions> options)
+    {
+        _client = new KubernetesApiClient(
+            services.GetRequiredService<KubernetesClientConfiguration>() with
+            {
+                QueriesPerSecond = options.Value.QueriesPerSecond * RateFactor,
+                Burst = options.Value.Burst,
+            },
+            services.GetRequiredService<RuntimeMetrics>());
+        _reconciler = ActivatorUtilities.CreateInstance<AuthReconciler>(services, _client);
+        _statuses = new UserStatus(_client, services.GetRequiredService<ISnapshotEvents>(), TimeProvider.System);
+
+        // An installation with the CRDs or the roles of an earlier release keeps working, without KvUsers.
+        var clusters = new InformerOptions { Namespaces = options.Value.Namespaces };
+        InformerOptions users = clusters with { IsOptional = true };
+        (_clusters, _users) = (runtime.GetInformer<V1KvCluster>(clusters), runtime.GetInformer<V1KvUser>(users));
+        _users.AddIndex(ByCluster, user => [$"{user.Namespace()}/{user.Spec.Cluster}"]);
+        runtime.AddController<V1KvCluster>(
+            this,
+            new ControllerOptions { Name = "auth", Informer = clusters },
+            builder => builder.Watches<V1KvUser>(users, user => [ClusterOf(user)], ChangeFilters.ByIntent));
+        runtime.AddController<V1KvUser>(
+            this,
+            new ControllerOptions { Name = "kvuser", Informer = users },
+            builder => builder.AddFinalizer(Names.UserFinalizer, this).Watches<V1KvCluster>(
+                clusters,
+                cluster => UsersOf(cluster).Select(user => ObjectKey.Of(user)),
+                change => change.Type == WatchEventType.Deleted));
+    }
+
+    public async Task<ReconciliationResult<V1KvCluster>> ReconcileAsync(
+        V1KvCluster entity, CancellationToken cancellationToken)
+    {
+        V1KvUser[] users = UsersOf(entity);
+        try
+        {
+            return ReconciliationResult<V1KvCluster>.Success(
+                entity,
+                AuthReconciler.HasWork(entity, users)
+                    ? await _reconciler.ReconcileAsync(entity, users, cancellationToken)
+                    : null);
+        }
+        catch (KubernetesException stale) when (stale.IsConflict || stale.IsAlreadyExists)
+        {
+            return ReconciliationResult<V1KvCluster>.Success(entity, TimeSpan.FromMilliseconds(200));
+        }
+    }
+
+    public Task<ReconciliationResult<V1KvCluster>> DeletedAsync(V1KvCluster entity, CancellationToken cancellationToken)
+    {
+        _reconciler.Forget(entity);
+        return Task.FromResult(ReconciliationResult<V1KvCluster>.Success(entity));
+    }
+
+    public async Task<ReconciliationResult<V1KvUser>> ReconcileAsync(
+        V1KvUser entity, CancellationToken cancellationToken)
+    {
+        if (_clusters.Get(ClusterOf(entity)) is null)
+        {
+            string message = $"There is no KvCluster {entity.Spec.Cluster} in this namespace.";
+            await _statuses.WriteAsync(entity, UserStatus.Pending, message, add: null, cancellationToken);
+        }
+
+        return ReconciliationResult<V1KvUser>.Success(entity);
+    }
+
+    /// <summary>Deletes a Secret in another namespace. The access is revoked whether or not that works.</summary>
+    public async Task<ReconciliationResult<V1KvUser>> FinalizeAsync(
+        V1KvUser entity, CancellationToken cancellationToken)
+    {
+        try
+        {
+            V1Secret? secret = await _client.GetAsync<V1Secret>(
+                UserSecret.NameOf(entity), UserSecret.NamespaceOf(entity), cancellationToken);
+            if (secret is not null && UserSecret.BelongsTo(secret, entity))
+                await _client.DeleteAsync(secret, cancellationToken);
+        }
+        catch (KubernetesException refused) when (refused.IsForbidden)
+        {
+            // The operator has lost its permissions there. That must not block the deletion.
+        }
+
+        return ReconciliationResult<V1KvUser>.Success(entity);
+    }
+
+    public Task<ReconciliationResult<V1KvUser>> DeletedAsync(V1KvUser entity, CancellationToken cancellationToken) =>
+        Task.FromResult(ReconciliationResult<V1KvUser>.Success(entity));
+
+    public void Dispose() => _client.Dispose();
+
+    private static ObjectKey ClusterOf(V1KvUser user) => new(user.Namespace(), user.Spec.Cluster);
+
+    private V1KvUser[] UsersOf(V1KvCluster cluster) =>
+    [
+        .. _users.ByIndex(ByCluster, $"{cluster.Namespace()}/{cluster.Name()}")
+            .Where(user => user.DeletionTimestamp() is null),
+    ];
+}

@@ -1,0 +1,135 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Etcdserverpb;
+using Grpc.Core;
+using Kvoperator;
+using Metadata = Grpc.Core.Metadata;
+
+namespace Kv.Operator.Members.EarlierReleases;
+
+/// <summary>Stands in for the service MemberState, which etcd and releases before 10.5.0 lack. Those releases add
+/// headers to their answer of Maintenance.Status if the request names them. Each knows only some, and etcd none.
+/// </summary>
+internal static partial class StatusHeaders
+{
+    private const string Release = "kv-release";
+    private const string Clients = "kv-clients";
+    private const string Writes = "kv-writes";
+    private const string LastEntry = "kv-last-entry";
+    private const string Checked = "kv-checked";
+    private const string Repaired = "kv-repaired";
+    private const string Damaged = "kv-damaged";
+    private const string Hashes = "kv-hashes";
+    private const string Quotas = "kv-quotas";
+    private const string Preferred = "kv-preferred";
+
+    private static readonly string[] Names =
+        [Release, Clients, Writes, LastEntry, Checked, Repaired, Damaged, Hashes, Quotas, Seals.Header, Preferred];
+
+    /// <returns>The description, without the cluster's version.</returns>
+    public static async Task<MemberDescription> DescribeAsync(CallInvoker member, CallOptions options)
+    {
+        Metadata asked = [.. options.Headers ?? [], .. Names.Select(name => new Metadata.Entry(name, "?"))];
+        using AsyncUnaryCall<StatusResponse> call =
+            new Maintenance.MaintenanceClient(member).StatusAsync(new StatusRequest(), options.WithHeaders(asked));
+        return Translate(await call, await call.ResponseHeadersAsync);
+    }
+
+    public static async Task SetPreferredAsync(CallInvoker member, bool isPreferred, CallOptions options)
+    {
+        Metadata headers = [.. options.Headers ?? [], new(Preferred, isPreferred ? "yes" : "no")];
+        await new Maintenance.MaintenanceClient(member).StatusAsync(new StatusRequest(), options.WithHeaders(headers));
+    }
+
+    public static MemberDescription Translate(StatusResponse status, Metadata headers)
+    {
+        var described = new MemberDescription
+        {
+            Status = status,
+            Release = headers.GetValue(Release) ?? "",
+            HasAlarms = status.Errors.Any(error => error.Contains("alarm", StringComparison.OrdinalIgnoreCase)),
+            IsMemoryFull = status.Errors.Any(error => error.Contains("memory is nearly", StringComparison.Ordinal)),
+            LastEntry = ReadPosition(headers.GetValue(LastEntry)),
+            CheckedAt = ReadNumber(headers.GetValue(Checked)),
+            RepairedAt = ReadNumber(headers.GetValue(Repaired)),
+            DamagedFile = ReadFile(headers.GetValue(Damaged)),
+            LastComparison = ReadHashes(headers.GetValue(Hashes)),
+            Clients = ReadClients(headers.GetValue(Clients)),
+        };
+        if (headers.GetValue(Writes)?.Split('/') is [var count, var seconds] &&
+            double.TryParse(seconds, CultureInfo.InvariantCulture, out double sum))
+        {
+            (described.Writes, described.WriteSeconds) = (ReadNumber(count), sum);
+        }
+
+        if (headers.GetValue(Quotas) is { } fingerprint)
+            described.QuotasFingerprint = fingerprint;
+        if (headers.GetValue(Preferred) is { } word)
+            described.IsPreferred = word == "yes";
+        if (headers.GetValue(Seals.Header) is { } seal)
+            described.Seal = seal;
+        return described;
+    }
+
+    private static long ReadNumber(string? text) =>
+        long.TryParse(text, NumberStyles.None, null, out long number) ? number : 0;
+
+    private static DamagedFile ReadFile(string? name) => name switch
+    {
+        "wal" => DamagedFile.Wal,
+        "database" => DamagedFile.Database,
+        _ => DamagedFile.None,
+    };
+
+    // As in 3/1207.
+    private static LogPosition? ReadPosition(string? text) =>
+        text?.Split('/') is [var first, var second] &&
+        ulong.TryParse(first, NumberStyles.None, null, out ulong term) &&
+        ulong.TryParse(second, NumberStyles.None, null, out ulong index)
+            ? new LogPosition { Term = term, Index = index }
+            : null;
+
+    // As in plain/10.0.0.7/0,tls/10.0.0.8/37, or "none".
+    private static RecentClients? ReadClients(string? text)
+    {
+        if (text is null)
+            return null;
+        var recent = new RecentClients();
+        foreach (string client in text.Split(','))
+        {
+            if (client.Split('/') is not [var kind, var address, var absence])
+                continue;
+            recent.Clients.Add(
+                new RecentClient { Address = address, HasTls = kind == "tls", AbsentSeconds = ReadNumber(absence) });
+        }
+
+        return recent;
+    }
+
+    // As in "at revision 12: 5b65=123 (a copy), 73b0=unknown", or "none".
+    private static ComparedHashes? ReadHashes(string? text)
+    {
+        if (text is null || ComparedRevision().Match(text) is not { Success: true } revision)
+            return null;
+        var compared = new ComparedHashes { Revision = ReadNumber(revision.Groups[1].Value) };
+        foreach (Match member in MemberHash().Matches(text))
+        {
+            var each = new ComparedHash
+            {
+                MemberId = Convert.ToUInt64(member.Groups["id"].Value, fromBase: 16),
+                IsCopy = member.Groups["copy"].Success,
+            };
+            if (uint.TryParse(member.Groups["hash"].Value, NumberStyles.None, null, out uint hash))
+                each.Hash = hash;
+            compared.Members.Add(each);
+        }
+
+        return compared;
+    }
+
+    [GeneratedRegex("^at revision ([0-9]+):")]
+    private static partial Regex ComparedRevision();
+
+    [GeneratedRegex(@" (?<id>[0-9a-f]{1,16})=(?<hash>\w+)(?<copy> \(a copy\))?")]
+    private static partial Regex MemberHash();
+}

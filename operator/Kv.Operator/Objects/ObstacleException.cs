@@ -1,9 +1,0 @@
-using Kv.Operator.Planning;
-
-namespace Kv.Operator.Objects;
-
-/// <summary>One of the cluster's objects cannot be created until a user fixes a problem.</summary>
-public sealed class ObstacleException(Obstacle obstacle, string message) : Exception(message)
-{
-    public Obstacle Obstacle { get; } = obstacle;
-}

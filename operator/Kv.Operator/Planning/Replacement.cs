@@ -1,6 +1,0 @@
-namespace Kv.Operator.Planning;
-
-/// <summary>What the archive of a replaced source says.</summary>
-/// <param name="SeenAt">When the operator first saw the mark.</param>
-/// <param name="ArchivedRevision">The last revision that the archive has.</param>
-public sealed record Replacement(DateTimeOffset SeenAt, long ArchivedRevision);

@@ -1,7 +1,0 @@
-namespace Kv.Operator.Planning.Rules;
-
-/// <summary>One rule of <see cref="ClusterPlan"/>.</summary>
-/// <param name="Name">Identifies the rule in tests. Users do not see it.</param>
-/// <param name="Reason">The condition reason and the phase while the rule applies.</param>
-/// <param name="Evaluate">Returns the next action, or null if the rule does not apply.</param>
-public sealed record PlanRule(string Name, ProgressReason Reason, Func<PlanContext, ClusterAction?> Evaluate);

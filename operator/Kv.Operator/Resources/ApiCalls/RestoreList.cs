@@ -1,0 +1,22 @@
+using Kv.Kubernetes;
+using Kv.Operator.Api;
+
+namespace Kv.Operator.Resources.ApiCalls;
+
+internal static class RestoreList
+{
+    /// <summary>Returns an empty list if the KvRestore CRD or the permission to list it is missing. An installation
+    /// with the CRDs or roles of an earlier release must keep working.</summary>
+    public static async Task<IList<V1KvRestore>> ListAsync(
+        IKubernetesClient client, string? @namespace, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await client.ListAsync<V1KvRestore>(@namespace, cancellationToken: cancellationToken);
+        }
+        catch (KubernetesException refused) when (refused.IsForbidden || refused.IsNotFound)
+        {
+            return [];
+        }
+    }
+}

@@ -1,0 +1,64 @@
+using k8s.Models;
+using Kv.Kubernetes.Entities;
+using Kv.Operator.Api;
+using Kv.Operator.Clusters.Configuration;
+
+namespace Kv.Operator.Resources.MemberPods;
+
+/// <summary>Builds a member's PersistentVolumeClaim. It has no owner reference, so garbage collection never deletes it;
+/// the operator does, once that is safe.</summary>
+public static class MemberVolume
+{
+    private const string SyncOptions = "argocd.argoproj.io/sync-options";
+    private const string CompareOptions = "argocd.argoproj.io/compare-options";
+
+    // If Argo CD tracks resources by the instance label, it takes a claim for a part of the application. The label
+    // stays, because backup tools select claims by it.
+    private static readonly (string Key, string Option)[] ArgoOptions =
+        [(SyncOptions, "Prune=false"), (SyncOptions, "Delete=false"), (CompareOptions, "IgnoreExtraneous")];
+
+    /// <summary>Whether Argo CD leaves the claim alone.</summary>
+    public static bool IsProtected(V1PersistentVolumeClaim claim) =>
+        Array.TrueForAll(ArgoOptions, each => OptionsOf(claim, each.Key).Contains(each.Option));
+
+    /// <summary>Adds the options for Argo CD, and keeps those that the claim already has.</summary>
+    public static void Protect(V1PersistentVolumeClaim claim)
+    {
+        foreach ((string key, string option) in ArgoOptions)
+            claim.SetAnnotation(key, string.Join(',', OptionsOf(claim, key).Union([option])));
+    }
+
+    public static V1PersistentVolumeClaim Build(ClusterLayout layout, string member)
+    {
+        Dictionary<string, string> labels = layout.Labels();
+        labels[Names.Member] = member;
+        var claim = new V1PersistentVolumeClaim
+        {
+            Metadata = new V1ObjectMeta
+            {
+                Name = ClusterLayout.VolumeNameOf(member),
+                NamespaceProperty = layout.Namespace,
+                Labels = labels,
+                Annotations = new Dictionary<string, string> { [Names.ClusterUid] = layout.Uid },
+            },
+            Spec = new V1PersistentVolumeClaimSpec
+            {
+                AccessModes = ["ReadWriteOnce"],
+                StorageClassName = layout.Spec.Storage.StorageClassName,
+                Resources = new V1VolumeResourceRequirements
+                {
+                    Requests = new Dictionary<string, ResourceQuantity>
+                    {
+                        ["storage"] = new ExactQuantity(layout.Spec.Storage.Size),
+                    },
+                },
+            },
+        };
+        Protect(claim);
+        return claim;
+    }
+
+    private static string[] OptionsOf(V1PersistentVolumeClaim claim, string key) =>
+        claim.GetAnnotation(key)?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+        ?? [];
+}

@@ -1,0 +1,91 @@
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Planning.Context;
+
+namespace Kv.Operator.Resources.Networking;
+
+/// <summary>Builds a cluster's Services, PodDisruptionBudget and NetworkPolicy.</summary>
+public static class SharedObjects
+{
+    /// <summary>The headless Service that gives each pod its DNS name. It includes unready pods, because members must
+    /// find each other during startup.</summary>
+    public static V1Service PeerService(ClusterLayout layout) => new()
+    {
+        Metadata = layout.OwnedMetadata(layout.PeerService),
+        Spec = new V1ServiceSpec
+        {
+            ClusterIP = "None",
+            PublishNotReadyAddresses = true,
+            Selector = layout.Selector(),
+            Ports =
+            [
+                Port("peer", ClusterLayout.PeerPort),
+                Port("client", ClusterLayout.ClientPort),
+                Port("metrics", ClusterLayout.MetricsPort),
+            ],
+        },
+    };
+
+    /// <summary>Selects only ready voters, because learners reject client requests.</summary>
+    public static V1Service ClientService(ClusterLayout layout)
+    {
+        V1ObjectMeta metadata = layout.OwnedMetadata(layout.ClientService);
+        IDictionary<string, string>? annotations = layout.Spec.ClientService?.Annotations;
+        foreach ((string key, string value) in annotations ?? new Dictionary<string, string>())
+            metadata.Annotations!.TryAdd(key, value);
+        Dictionary<string, string> selector = layout.Selector();
+        selector[Names.Serving] = "true";
+        return new V1Service
+        {
+            Metadata = metadata,
+            Spec = new V1ServiceSpec
+            {
+                Type = (layout.Spec.ClientService?.Type ?? ServiceKind.ClusterIP).ToString(),
+                IpFamilyPolicy = layout.Spec.ClientService?.IpFamilyPolicy?.ToString(),
+                Selector = selector,
+                Ports = [Port("client", ClusterLayout.ClientPort)],
+            },
+        };
+    }
+
+    /// <summary>Protects a quorum of the current or the desired number of voters, whichever is larger, so that the
+    /// budget does not loosen during scaling.</summary>
+    /// <param name="isPinned">Whether evicting the only member could lose its data.</param>
+    public static V1PodDisruptionBudget Budget(ClusterLayout layout, int voters, bool isPinned = false)
+    {
+        int size = Math.Max(voters, layout.Spec.Replicas);
+        bool mayEndLast = size == 1 && !isPinned &&
+            (layout.Spec.Disruption ?? new DisruptionSpec()).AllowSingleMemberEviction;
+        Dictionary<string, string> selector = layout.Selector();
+        selector[Names.Serving] = "true";
+        return new V1PodDisruptionBudget
+        {
+            Metadata = layout.OwnedMetadata(layout.Name),
+            Spec = new V1PodDisruptionBudgetSpec
+            {
+                MinAvailable = mayEndLast ? 0 : new Quorum(size, size).Size,
+                Selector = new V1LabelSelector { MatchLabels = selector },
+
+                // An unhealthy member does not contribute to the quorum, so it must not block a node drain,
+                // unless the node holds the only copy of the data.
+                UnhealthyPodEvictionPolicy = isPinned ? "IfHealthyBudget" : "AlwaysAllow",
+            },
+        };
+    }
+
+    /// <summary>Restricts the peer port, and the other ports if the spec lists their sources.</summary>
+    public static V1NetworkPolicy NetworkPolicy(ClusterLayout layout) => new()
+    {
+        Metadata = layout.OwnedMetadata(layout.Name),
+        Spec = new V1NetworkPolicySpec
+        {
+            PodSelector = new V1LabelSelector { MatchLabels = layout.Selector() },
+            PolicyTypes = ["Ingress"],
+            Ingress = IngressRules.Of(layout),
+        },
+    };
+
+    private static V1ServicePort Port(string name, int port) =>
+        new() { Name = name, Port = port, TargetPort = name, Protocol = "TCP" };
+}

@@ -1,0 +1,12 @@
+using System.Security.Cryptography;
+using System.Text;
+
+namespace Kv.Operator.Resources;
+
+internal static class ShortHash
+{
+    /// <summary>Returns eight hexadecimal digits. The algorithm must not change, because the names and annotations of
+    /// existing objects contain its results.</summary>
+    public static string Of(string text) =>
+        Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, 4);
+}

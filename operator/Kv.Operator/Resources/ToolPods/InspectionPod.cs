@@ -1,0 +1,87 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Resources.MemberPods;
+using Kv.Operator.Resources.Pods;
+
+namespace Kv.Operator.Resources.ToolPods;
+
+/// <summary>The pod that reads a restored volume without starting a member on it. It has the member's name and
+/// placement, and returns its result in its termination message. See <see cref="Clusters.Planning.Rules.CopyRules"/>
+/// for the whole procedure.</summary>
+public static class InspectionPod
+{
+    private const string ResultFile = "/dev/termination-log";
+
+    public static V1Pod Build(ClusterLayout layout, string member, string claimUid)
+    {
+        V1Pod pod = MemberPod.Build(layout, member, PodStart.Resume, "", isServing: false);
+        pod.SetAnnotation(Names.Inspects, claimUid);
+        pod.Spec.RestartPolicy = "OnFailure";
+        pod.Spec.Subdomain = null;
+        pod.Spec.Volumes = [.. pod.Spec.Volumes!.Where(volume => volume.Name is "data" or "log" or "tmp")];
+        pod.Spec.InitContainers = null;
+        V1Container container = VolumePreparation.Tool(
+            pod,
+            MemberPod.Container,
+            ["data", "inspect", .. VolumePreparation.DirectoryFlags(pod), $"--result-file={ResultFile}"]);
+        container.TerminationMessagePath = ResultFile;
+        pod.Spec.Containers = [container];
+        return ToolPod.WithRules(pod, layout);
+    }
+
+    /// <returns>Null if this is not an inspection pod.</returns>
+    public static VolumeInspection? Read(V1Pod pod, ClusterLayout layout)
+    {
+        if (pod.GetAnnotation(Names.Inspects) is not { } claimUid)
+            return null;
+        V1ContainerStatus? status = pod.Status.ContainerStatuses?.FirstOrDefault(
+            container => container.Name == MemberPod.Container);
+        V1ContainerStateTerminated? ended = status?.State?.Terminated ?? status?.LastState?.Terminated;
+        var pending = new VolumeInspection(claimUid);
+        if (ended is null)
+            return pending;
+        if (ended.ExitCode != 0)
+            return pending with { Failure = $"exit code {ended.ExitCode}: {ContainerError.Of(ended.Message)}" };
+
+        return Parse(ended.Message, layout, pod.Name()) is { } contents
+            ? pending with { Contents = contents }
+            : pending with { Failure = "its result cannot be read" };
+    }
+
+    /// <summary>Reads the output of <c>data inspect</c>; null if it is something else.</summary>
+    public static VolumeContents? Parse(string? output, ClusterLayout layout, string member)
+    {
+        try
+        {
+            return JsonNode.Parse(output ?? "") is { } result ? Parse(result, layout, member) : null;
+        }
+        catch (Exception wrong) when (wrong is JsonException or InvalidOperationException or FormatException)
+        {
+            return null;
+        }
+    }
+
+    private static VolumeContents Parse(JsonNode result, ClusterLayout layout, string member)
+    {
+        if ((bool?)result["empty"] == true)
+            return new VolumeContents { Problem = "it is empty" };
+        if ((string?)result["damaged"] is { } cause)
+            return new VolumeContents { Problem = cause };
+        return new VolumeContents
+        {
+            ClusterId = (string?)result["clusterId"] ?? throw new FormatException("The cluster ID is missing."),
+            Term = (ulong?)result["term"] ?? 0,
+            Index = (ulong?)result["index"] ?? 0,
+            Revision = (long?)result["revision"] ?? 0,
+            RaisesRevision = (bool?)result["raisesRevision"] ?? false,
+            Voters = (int?)result["voters"] ?? 0,
+            IsLearner = (bool?)result["isLearner"] ?? false,
+            HasOwnAddress = result["peerUrls"]?.AsArray()
+                .Any(url => layout.MemberAt((string?)url ?? "") == member) == true,
+        };
+    }
+}

@@ -1,0 +1,57 @@
+using k8s.Models;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Resources.Pods;
+
+namespace Kv.Operator.Resources.ToolPods;
+
+/// <summary>Reads from a long-lived tool's pod whether it runs.</summary>
+internal static class ToolPodHealth
+{
+    /// <summary>How long a pod may be unready while its containers run. A tool has no readiness probe, so this state
+    /// means that its node has stopped responding.</summary>
+    private static readonly TimeSpan SilentNodeLimit = TimeSpan.FromSeconds(30);
+
+    /// <summary>Whether the pod has ended, or is lost with its node.</summary>
+    public static bool IsDead(V1Pod pod, string container, DateTime now)
+    {
+        if (pod.Status.Phase is "Failed" or "Succeeded")
+            return true;
+        bool seemsToRun = StatusOf(pod, container)?.State?.Running is not null &&
+            pod.Status.ContainerStatuses.All(each => each.Ready);
+        if (!seemsToRun || pod.Spec.ReadinessGates is { Count: > 0 })
+            return false;
+
+        V1PodCondition? ready = pod.Status.Conditions?.FirstOrDefault(each => each.Type == "Ready");
+        return ready is { Status: not "True" } && now - ready.LastTransitionTime > SilentNodeLimit;
+    }
+
+    public static DateTime? RunningSince(V1Pod pod, string container) =>
+        StatusOf(pod, container)?.State?.Running?.StartedAt;
+
+    /// <param name="resourcesField">The field of the spec that sets its memory limit.</param>
+    /// <returns>Why the tool does not run; null if it does, or is merely starting.</returns>
+    public static Problem? ProblemOf(V1Pod pod, string container, string resourcesField) =>
+        CauseOf(pod, StatusOf(pod, container), resourcesField) is { } cause
+            ? new Problem("PodNotRunning", $"The pod {pod.Name()} {cause.TrimEnd('.')}.")
+            : null;
+
+    private static string? CauseOf(V1Pod pod, V1ContainerStatus? container, string resourcesField)
+    {
+        if (container?.State?.Running is not null)
+            return null;
+
+        V1ContainerStateTerminated? ended = container?.State?.Terminated ?? container?.LastState?.Terminated;
+        if (ended?.Reason == "OOMKilled")
+            return $"ran out of memory. Raise the limit in {resourcesField}";
+        if (ended is not null)
+            return $"exited with code {ended.ExitCode}: {ContainerError.Of(ended.Message)}";
+        if (container?.State?.Waiting is { Reason: not ("ContainerCreating" or "PodInitializing") } waiting)
+            return $"cannot start ({waiting.Reason}): {PullError.Of(pod) ?? waiting.Message}";
+
+        V1PodCondition? scheduled = pod.Status.Conditions?.FirstOrDefault(each => each.Type == "PodScheduled");
+        return scheduled?.Status == "False" ? $"cannot be scheduled: {scheduled.Message}" : null;
+    }
+
+    private static V1ContainerStatus? StatusOf(V1Pod pod, string container) =>
+        pod.Status?.ContainerStatuses?.FirstOrDefault(each => each.Name == container);
+}

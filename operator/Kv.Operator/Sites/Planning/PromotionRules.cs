@@ -1,0 +1,31 @@
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Planning.Context;
+
+namespace Kv.Operator.Sites.Planning;
+
+/// <summary>Ends a switchover at the new site. Its first member starts under a seal, so no write is acknowledged while
+/// only one volume would hold it. That seal is in the data, and follows from the cluster's ID, so it needs no record.
+/// </summary>
+public static class PromotionRules
+{
+    public static bool IsSealed(PlanContext context) =>
+        context.HasFormed && context.LeaderAnswer?.Seal == SealOf(context);
+
+    /// <summary>With two voters, both have each acknowledged write.</summary>
+    public static ClusterAction? LiftSeal(PlanContext context)
+    {
+        bool isProtected = context.Quorum.Healthy >= Math.Min(2, context.Desired.Replicas);
+        return IsSealed(context) && isProtected
+            ? new ClusterAction.LiftSeal(SealOf(context), "Lifting the seal of the promotion.")
+            : null;
+    }
+
+    public static ClusterAction? Report(PlanContext context) => IsSealed(context) && LiftSeal(context) is null
+        ? new ClusterAction.Blocked(
+            Obstacle.Sealed,
+            "The promoted cluster takes no writes until a second member votes. If none can, and one volume must do, " +
+            "set spec.replicas to 1.")
+        : null;
+
+    private static string SealOf(PlanContext context) => Seals.OfPromotion(context.Observed.Record.ClusterId);
+}

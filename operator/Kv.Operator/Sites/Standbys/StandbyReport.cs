@@ -1,0 +1,61 @@
+using Kv.Operator.Api;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Status;
+using Kv.Operator.Resources.MemberPods;
+
+namespace Kv.Operator.Sites.Standbys;
+
+/// <summary>Turns the answer of a standby's pod into the condition Following, and into status.standby.</summary>
+internal static class StandbyReport
+{
+    /// <summary>How often the moment in the status advances, which limits the writes to the API server.</summary>
+    private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(30);
+
+    public static Verdict Assess(ClusterLayout layout, StandbyStatus? report) => report is null
+        ? Verdict.False(nameof(StandbyState.Starting), "The standby's pod has not answered on port 2381.")
+        : Verdict.Of(report.IsFollowing, $"{report.State}", Describe(layout, report));
+
+    public static KvStandbyStatus Merge(KvStandbyStatus known, StandbyStatus? report, DateTime now)
+    {
+        if (report is null)
+            return known;
+        bool isRecent = (now - known.AsOf)?.Duration() < ReportInterval;
+        bool hasOnlyAdvanced =
+            (known.Timeline, known.Seal, known.SourceRelease, known.VerifiedRevision, known.AuthEnabled) ==
+            (report.Timeline, report.Seal, report.Release, report.VerifiedRevision, report.IsAuthEnabled);
+        if (isRecent && hasOnlyAdvanced && known.Users == report.Rights?.Digest && report.IsFollowing)
+            return known;
+
+        return new KvStandbyStatus
+        {
+            SourceId = report.ClusterId,
+            SourceRelease = report.Release,
+            AuthEnabled = report.IsAuthEnabled,
+            Users = report.Rights?.Digest,
+            Timeline = report.Timeline,
+            Revision = report.Revision,
+            AsOf = report.AsOf,
+            VerifiedRevision = report.VerifiedRevision,
+            VerifiedHash = report.VerifiedHash,
+            VerifiedAt = report.VerifiedAt,
+            Seal = report.Seal,
+            RestoreUid = known.RestoreUid,
+        };
+    }
+
+    private static string Describe(ClusterLayout layout, StandbyStatus report) => report.State switch
+    {
+        StandbyState.Starting => "The standby fetches a base, or waits for the log after it.",
+        StandbyState.CatchingUp => "The standby replays older parts of the log.",
+        StandbyState.Replaying => "The standby replays the source's writes.",
+        StandbyState.SourceIdle => "The source reports that it has no new writes.",
+        StandbyState.SourceSealed => $"The standby matches the source's seal {report.Seal}.",
+        StandbyState.SourceSilent => $"The source has archived nothing since {report.AsOf:u}.",
+        StandbyState.WrongKey => $"Add the archive's private key to the Secret {StandbyPod.IdentityOf(layout)}, " +
+            $"as '{RestoreSource.IdentityKey}'. The standby reports: {report.Problem?.TrimEnd('.')}.",
+        StandbyState.NoArchive => $"The standby keeps its data, and reports: {report.Problem?.TrimEnd('.')}. Check " +
+            "the source's destination, namespace and cluster in spec.standby.",
+        _ => $"The standby keeps its data, and reports: {report.Problem?.TrimEnd('.')}.",
+    };
+}

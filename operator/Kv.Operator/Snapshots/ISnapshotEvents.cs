@@ -1,9 +1,0 @@
-using k8s.Models;
-
-namespace Kv.Operator.Snapshots;
-
-/// <summary>Publishes events about snapshots. Never blocks, and may drop events.</summary>
-public interface ISnapshotEvents
-{
-    void Publish(k8s.IKubernetesObject<V1ObjectMeta> about, bool isWarning, string reason, string message);
-}

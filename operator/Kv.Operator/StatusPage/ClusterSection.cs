@@ -1,0 +1,197 @@
+using k8s.Models;
+using Kv.Kubernetes.Events;
+using Kv.Operator.Access.Credentials;
+using Kv.Operator.Api;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Observing.Trends;
+using Kvoperator;
+
+namespace Kv.Operator.StatusPage;
+
+/// <summary>Renders one cluster: its state, current operation, members, snapshots and conditions.</summary>
+/// <param name="isAlone">Whether it is the only cluster. Otherwise it starts closed, as one row.</param>
+internal sealed class ClusterSection(
+    ClusterRow row, IReadOnlyList<RecordedEvent> events, IReadOnlyList<ClusterSample> history, bool isAlone)
+{
+    private readonly KvClusterStatus _status = row.Cluster.Status ?? new KvClusterStatus();
+
+    private V1KvCluster Cluster => row.Cluster;
+
+    private string Name => $"{Cluster.Namespace()}/{Cluster.Name()}";
+
+    /// <summary>The HTML ID of this section. It is unambiguous because a namespace cannot contain a dot.</summary>
+    private string Id => $"c-{Cluster.Namespace()}.{Cluster.Name()}";
+
+    public Markup Write(IReadOnlyList<PrefixRow> prefixes)
+    {
+        Markup open = isAlone ? Markup.Of($" open data-attention") : Markup.Empty;
+        IEnumerable<Markup> warnings = row.Warnings.Select(each =>
+            Markup.Of($"""<p class="warning"><strong>{each.Label}.</strong> {each.Message}</p>"""));
+        return Markup.Of(
+            $"""
+            <article class="cluster {ClusterStates.LookOf(row.State)}" aria-labelledby="{Id}">
+            <details id="{Id}-body"{open}>{row.Write(Id)}
+            {Doing()}{warnings}{HistoryCharts.Write(history)}{Facts()}{Members()}{Foreign()}{Largest(prefixes)}
+            {new SnapshotTable(Id, Name, row.Snapshots).Write()}{Events()}{Conditions()}</details>
+            </article>
+
+            """);
+    }
+
+    private Markup Largest(IReadOnlyList<PrefixRow> prefixes) => prefixes.Count == 0
+        ? Markup.Empty
+        : Tables.Of(
+            $"{Id}-prefixes",
+            $"Largest prefixes of {Name}",
+            ["Prefix", "Keys", "Size", "History"],
+            prefixes.Select(each => new[]
+            {
+                DisplayFormat.Code(each.MaskedPrefix is "" ? each.Prefix : each.MaskedPrefix),
+                Markup.Of($"{each.Keys}"),
+                Markup.Of($"{DisplayFormat.Bytes(each.Bytes)}"),
+                Markup.Of($"{DisplayFormat.Bytes(each.HistoryBytes)}"),
+            }));
+
+    private Markup Events() => events.Count == 0
+        ? Markup.Empty
+        : Tables.Of(
+            $"{Id}-events",
+            $"Recent events of {Name}",
+            ["Reason", "Type", "Time", "Message"],
+            events.Select(each => new[]
+            {
+                DisplayFormat.Code(each.Reason),
+                DisplayFormat.Text(each.Type.ToString()),
+                DisplayFormat.Time(each.At),
+                DisplayFormat.Text(each.Note),
+            }));
+
+    /// <summary>Renders the operator's current action and its reason, or what it is waiting for.</summary>
+    private Markup Doing()
+    {
+        if (row.State == ClusterState.New)
+            return Markup.Of($"""<p class="doing">The operator has not reconciled this cluster yet.</p>""");
+        Markup since = _status.Operation?.StartedAt is { } started
+            ? Markup.Of($""" <span class="since">(started {DisplayFormat.Time(started)})</span>""")
+            : Markup.Empty;
+        string what = Cluster.DeletionTimestamp() is null ? _status.Phase ?? "" : "Deleting";
+        Markup why = string.IsNullOrEmpty(_status.Message) ? Markup.Empty : Markup.Of($" {_status.Message}");
+        return Markup.Of(
+            $"""
+            <div class="doing"><p><strong>{what}</strong>{since}:{why}</p>
+            {Trouble()}{Upgrade()}{Recovery()}{Adoption()}</div>
+
+            """);
+    }
+
+    /// <summary>Reasons are shown verbatim, so that users can look them up in docs/troubleshooting.md.</summary>
+    private Markup Trouble()
+    {
+        if (ClusterStates.CauseOf(Cluster) is not { } condition)
+            return Markup.Empty;
+        Markup message = condition.Message == _status.Message ? Markup.Empty : Markup.Of($": {condition.Message}");
+        Markup when = DisplayFormat.Time(condition.LastTransitionTime);
+        return Markup.Of($"""<p class="why">Reason <code>{condition.Reason}</code>, reported {when}{message}</p>""");
+    }
+
+    private Markup Upgrade()
+    {
+        if (_status.Upgrade is not { } upgrade)
+            return Markup.Empty;
+        IList<KvMemberStatus> members = _status.Members ?? [];
+        int done = members.Count(member => member.Version == upgrade.To || member.Release == upgrade.To);
+        return Markup.Of(
+            $"""
+            <p>Upgrade from {upgrade.From} to {upgrade.To}:
+            <progress max="{members.Count}" value="{done}" aria-label="Members upgraded"></progress>
+            {done} of {members.Count} members</p>
+            """);
+    }
+
+    private Markup Recovery() => _status.Recovery is { } recovery
+        ? Markup.Of(
+            $"""
+            <p>Recovery {recovery.Number ?? 0}, started {DisplayFormat.Time(recovery.StartedAt)}, is at step
+            <strong>{recovery.Step}</strong>. The request was <code>{recovery.Request}</code>.</p>
+            """)
+        : Markup.Empty;
+
+    private Markup Adoption() => _status.Adoption is { AdoptedAt: null } adoption
+        ? Markup.Of($"""<p>Adoption of an etcd cluster: <strong>{adoption.Phase}</strong>.</p>""")
+        : Markup.Empty;
+
+    private Markup Facts()
+    {
+        TlsRecord tls = TlsInForce.Recorded(_status) ?? TlsInForce.Wanted(Cluster.Spec);
+        string scheme = tls.Client.UsesTls ? "https" : "http";
+        string service = $"{scheme}://{Names.ClientServiceOf(Cluster.Name())}.{Cluster.Namespace()}.svc:2379";
+        var facts = new List<(string Name, Markup Value)>
+        {
+            ("Leader", DisplayFormat.Text(_status.Leader)),
+            ("Endpoint", DisplayFormat.Code(service)),
+            ("Cluster ID", DisplayFormat.Code(_status.ClusterId)),
+            ("Version", DisplayFormat.Text(_status.Version)),
+        };
+        if (_status.Release is { } release)
+            facts.Add(("Release", DisplayFormat.Text(release)));
+        if (_status.Archive is { From: { } from, Until: { } until })
+            facts.Add(("Restorable", Markup.Of($"from {DisplayFormat.Time(from)} to {DisplayFormat.Time(until)}")));
+        if (Cluster.Spec.Snapshots is not null)
+        {
+            facts.Add(("Last successful snapshot", DisplayFormat.Time(_status.Snapshots?.LastSuccess)));
+            facts.Add(("Next snapshot", DisplayFormat.Time(_status.Snapshots?.NextRun)));
+        }
+
+        if (_status.CertificatesExpireAt is { } expiry)
+            facts.Add(("Certificates expire", DisplayFormat.Time(expiry)));
+        if (_status.Members is { Count: > 0 } members && members.All(member => member.CheckedAt is not null))
+            facts.Add(("Data checked", DisplayFormat.Time(members.Min(member => member.CheckedAt))));
+        if (_status.LastRecovery is { } last)
+            facts.Add(("Last recovery", Markup.Of($"{DisplayFormat.Time(last.EndedAt)}: {last.Outcome}")));
+        IEnumerable<Markup> lines = facts.Select(fact =>
+            Markup.Of($"<div><dt>{fact.Name}</dt><dd>{fact.Value}</dd></div>"));
+        return Markup.Of($"""<dl class="facts">{lines}</dl>""");
+    }
+
+    private Markup Members() => _status.Members is { Count: > 0 } members
+        ? new MemberTable(Cluster).Write($"{Id}-members", $"Members of {Name}", members)
+        : Markup.Empty;
+
+    private Markup Foreign()
+    {
+        if (_status.Adoption?.ForeignMembers is not { Count: > 0 } members)
+            return Markup.Empty;
+        return Tables.Of(
+            $"{Id}-foreign",
+            $"Original etcd members of {Name}",
+            ["Name", "Role", "Healthy", "Version", "Peer URL"],
+            members.Select(member => new[]
+            {
+                DisplayFormat.Text(member.Name ?? member.Id),
+                DisplayFormat.Text(member.Role),
+                DisplayFormat.YesOrNo(member.Healthy, "yes", "no"),
+                DisplayFormat.Text(member.Version),
+                DisplayFormat.Code(member.PeerUrl),
+            }));
+    }
+
+    private Markup Conditions()
+    {
+        if (_status.Conditions is not { Count: > 0 } conditions)
+            return Markup.Empty;
+        Markup table = Tables.Of(
+            $"{Id}-conditions",
+            $"Conditions of {Name}",
+            ["Condition", "Status", "Reason", "Changed", "Message"],
+            conditions.Select(condition => new[]
+            {
+                DisplayFormat.Text(condition.Type),
+                DisplayFormat.Text(condition.Status),
+                DisplayFormat.Code(condition.Reason),
+                DisplayFormat.Time(condition.LastTransitionTime),
+                DisplayFormat.Text(condition.Message),
+            }));
+        return Markup.Of($"""<details id="{Id}-more"><summary id="{Id}-sum">Conditions</summary>{table}</details>""");
+    }
+}

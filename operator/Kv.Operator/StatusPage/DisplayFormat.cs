@@ -1,0 +1,49 @@
+using System.Globalization;
+using Kv.Kubernetes.Json;
+
+namespace Kv.Operator.StatusPage;
+
+/// <summary>Formats values for display.</summary>
+internal static class DisplayFormat
+{
+    private static readonly string[] Units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
+
+    /// <summary>The placeholder for a missing value. Screen readers announce it as "unknown".</summary>
+    public static Markup Nothing { get; } = Markup.Of(
+        $"""<span class="none">–<span class="unseen">unknown</span></span>""");
+
+    /// <summary>Renders a UTC time. The page's script turns it into a relative time and keeps the original as a
+    /// tooltip.</summary>
+    public static Markup Time(DateTime? time)
+    {
+        if (time is not { } given)
+            return Nothing;
+        var utc = DateTime.SpecifyKind(given, DateTimeKind.Utc);
+        string exact = TimeConverter.ToText(utc);
+        string readable = utc.ToString("yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture);
+        return Markup.Of($"""<time datetime="{exact}">{readable}</time>""");
+    }
+
+    public static Markup Text(string? text) => string.IsNullOrEmpty(text) ? Nothing : Markup.Of($"{text}");
+
+    /// <summary>Renders a name in code font.</summary>
+    public static Markup Code(string? text) =>
+        string.IsNullOrEmpty(text) ? Nothing : Markup.Of($"<code>{text}</code>");
+
+    public static string Bytes(long bytes)
+    {
+        double value = bytes;
+        int unit = 0;
+        for (; value >= 1024 && unit < Units.Length - 1; unit++)
+            value /= 1024;
+        string format = unit == 0 || value >= 100 ? "0" : "0.0";
+        return $"{value.ToString(format, CultureInfo.InvariantCulture)} {Units[unit]}";
+    }
+
+    public static Markup YesOrNo(bool? answer, string yes, string no) => answer switch
+    {
+        true => Markup.Of($"""<span class="yes">{StatusIcons.Good}{yes}</span>"""),
+        false => Markup.Of($"""<span class="no">{StatusIcons.Bad}{no}</span>"""),
+        null => Nothing,
+    };
+}

@@ -1,0 +1,54 @@
+using System.Globalization;
+using System.Text;
+using Kv.Operator.Clusters.Observing.Trends;
+
+namespace Kv.Operator.StatusPage;
+
+/// <summary>Draws a cluster's last hour. Each chart starts at zero, and its caption has the same facts in words.
+/// </summary>
+internal static class HistoryCharts
+{
+    private const int Width = 240;
+    private const int Height = 48;
+    private const int Margin = 3;
+
+    public static Markup Write(IReadOnlyList<ClusterSample> samples) => samples.Count == 0
+        ? Markup.Empty
+        : Markup.Of(
+            $"""
+            <div class="charts">{Chart("Size", samples, each => each.Bytes, bytes => DisplayFormat.Bytes((long)bytes))}
+            {Chart("Writes", samples, each => each.WritesPerSecond, rate => $"{Round(rate)}/s")}
+            {Chart("Write latency", samples, each => each.WriteSeconds, time => $"{Round(time * 1000)} ms")}</div>
+            """);
+
+    private static Markup Chart(
+        string name, IReadOnlyList<ClusterSample> samples, Func<ClusterSample, double?> read, Func<double, string> show)
+    {
+        double? peak = samples.Max(read);
+        var line = new StringBuilder();
+        DateTimeOffset? drawn = null;
+        foreach (ClusterSample sample in samples.Where(each => read(each) is not null))
+        {
+            double x = Width * (1 - ((samples[^1].At - sample.At) / ClusterHistory.Length));
+            double y = Height - Margin - (peak > 0 ? (Height - (2 * Margin)) * read(sample)!.Value / peak.Value : 0);
+
+            // The line has a gap where nothing was measured. "h0" makes a single point visible.
+            bool continues = sample.At - drawn < 1.9 * ClusterHistory.Interval;
+            line.Append(CultureInfo.InvariantCulture, $"{(continues ? "L" : "M")}{x:0} {y:0}{(continues ? "" : "h0")}");
+            drawn = sample.At;
+        }
+
+        string last = read(samples[^1]) is { } value ? show(value) : "none";
+        string highest = peak is null ? "none" : $"peak {show(peak.Value)}";
+        return Markup.Of(
+            $"""
+            <figure><figcaption>{name} <b>{last}</b></figcaption>
+            <svg aria-hidden="true" viewBox="0 0 {Width + Margin} {Height}" preserveAspectRatio="none">
+            <path d="{line.ToString()}"/></svg>
+            <p>{highest} in the last hour</p></figure>
+            """);
+    }
+
+    private static string Round(double value) =>
+        value.ToString(value >= 10 ? "#,0" : "0.##", CultureInfo.InvariantCulture);
+}

@@ -1,0 +1,56 @@
+using System.Globalization;
+using System.Net;
+using System.Runtime.CompilerServices;
+using System.Text;
+using Kv.Operator.Pages;
+
+namespace Kv.Operator.StatusPage;
+
+/// <summary>An HTML fragment, built from an interpolated string. Literal parts are kept, and interpolated values are
+/// escaped unless they are Markup. There is no conversion from string, so data from Kubernetes objects cannot inject
+/// HTML.</summary>
+public sealed class Markup
+{
+    private readonly string _text;
+
+    private Markup(string text) => _text = text;
+
+    public static Markup Empty { get; } = new("");
+
+    public static Markup Of(Builder builder) => new(builder.Written);
+
+    public static Markup Join(IEnumerable<Markup> parts) => new(string.Concat(parts));
+
+    public override string ToString() => _text;
+
+    /// <summary>Does not escape its input. Use it only for the program's embedded resources.</summary>
+    internal static Markup OfConstant(string before, string constant, string after) => new(before + constant + after);
+
+    /// <summary>The interpolated string handler that escapes values, and hides private names in them.</summary>
+    [InterpolatedStringHandler]
+    public readonly struct Builder(int literalLength, int holes)
+    {
+        /// <summary>Values from Kubernetes objects can be very long, so they are truncated to this length.</summary>
+        public const int TextMax = 2000;
+
+        private readonly StringBuilder _text = new(literalLength + (holes * 16));
+
+        internal string Written => _text.ToString();
+
+        public void AppendLiteral(string markup) => _text.Append(markup);
+
+        public void AppendFormatted(Markup markup) => _text.Append(markup._text);
+
+        public void AppendFormatted(IEnumerable<Markup> parts) => _text.AppendJoin("", parts);
+
+        public void AppendFormatted(long number) => _text.Append(CultureInfo.InvariantCulture, $"{number}");
+
+        public void AppendFormatted(string? text)
+        {
+            if (text is null)
+                return;
+            string shown = text.Length > TextMax ? $"{text.AsSpan(0, TextMax)}…" : text;
+            _text.Append(WebUtility.HtmlEncode(PrivateNames.Hide(shown)));
+        }
+    }
+}

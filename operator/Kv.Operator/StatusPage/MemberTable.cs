@@ -1,0 +1,61 @@
+using Kv.Kubernetes.Entities;
+using Kv.Operator.Api;
+using Kv.Operator.Clusters.Model;
+
+namespace Kv.Operator.StatusPage;
+
+/// <summary>Renders the table of a cluster's members.</summary>
+internal sealed class MemberTable(V1KvCluster cluster)
+{
+    private static readonly string[] Columns = ["Member", "Role", "Healthy", "Version", "Database", "Node", "State"];
+
+    public Markup Write(string id, string caption, IList<KvMemberStatus> members) =>
+        Tables.Of(id, caption, Columns, members.Select(Row));
+
+    private Markup[] Row(KvMemberStatus member) =>
+    [
+        DisplayFormat.Text(member.Name),
+        member.Role == "Leader" ? Markup.Of($"<strong>Leader</strong>") : DisplayFormat.Text(member.Role),
+        DisplayFormat.YesOrNo(member.Healthy, "yes", "no"),
+        DisplayFormat.Text(member.Version),
+        Store(member),
+        member.Zone is { Length: > 0 } zone ? Markup.Of($"{member.Node}, {zone}") : DisplayFormat.Text(member.Node),
+        State(member),
+    ];
+
+    private Markup Store(KvMemberStatus member)
+    {
+        if (member.DbSize is not { } size)
+            return DisplayFormat.Nothing;
+        string inUse = member.DbSizeInUse is { } used ? $", {DisplayFormat.Bytes(used)} in use" : "";
+        if (Quota() is not { } quota)
+            return Markup.Of($"{DisplayFormat.Bytes(size)}{inUse}");
+        string of = $"{DisplayFormat.Bytes(size)} of {DisplayFormat.Bytes(quota)}";
+        return Markup.Of(
+            $"""
+            <meter min="0" max="{quota}" low="{quota / 10 * 8}" high="{quota / 10 * 9}" optimum="0" value="{size}"
+            aria-label="Database size of {member.Name}"></meter> <span class="size">{of}{inUse}</span>
+            """);
+    }
+
+    /// <summary>The quota may be unparsable if the spec is invalid.</summary>
+    private long? Quota() => ExactQuantity.TryParse(cluster.Spec.Storage.Quota ?? "", out decimal quota)
+        ? (long)Math.Ceiling(quota)
+        : cluster.Status?.DefaultQuota;
+
+    private static Markup State(KvMemberStatus member)
+    {
+        IEnumerable<Markup> alarms = (member.Alarms ?? []).Select(alarm =>
+            Markup.Of($""" <span class="no">{StatusIcons.Bad}Alarm {alarm}</span>"""));
+        Markup silent = member.SilentSince is { } since
+            ? Markup.Of($", became unhealthy {DisplayFormat.Time(since)}")
+            : Markup.Empty;
+        Markup restarts = member.Restarts is > 0 and { } count ? Markup.Of($", restarts: {count}") : Markup.Empty;
+
+        // "Ready" only means that the member has joined, and would mislead next to an unhealthy one.
+        bool hasJoined = member.Phase == nameof(MemberPhase.Ready);
+        string? phase = hasJoined ? "Joined" : member.Phase;
+        Markup why = !hasJoined && member.Reason is { Length: > 0 } reason ? Markup.Of($". {reason}") : Markup.Empty;
+        return Markup.Of($"{phase}{silent}{restarts}{why}{alarms}");
+    }
+}

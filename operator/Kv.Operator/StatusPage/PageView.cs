@@ -1,0 +1,100 @@
+using System.Security.Cryptography;
+using System.Text;
+using k8s.Models;
+using Kv.Kubernetes.Events;
+using Kv.Operator.Api;
+
+namespace Kv.Operator.StatusPage;
+
+/// <summary>The rendered page, in sections that can be replaced individually: the summary and one per cluster.
+/// </summary>
+internal sealed class PageView
+{
+    /// <summary>Limits the size of the page and of each stream. Clusters with problems are listed first.</summary>
+    public const int ClustersMax = 200;
+
+    private const string Summary = "summary";
+
+    private PageView(IReadOnlyList<Part> parts) => Parts = parts;
+
+    public IReadOnlyList<Part> Parts { get; }
+
+    public static PageView Of(PageData data)
+    {
+        ILookup<(string, string), V1KvSnapshot> snapshots =
+            data.Snapshots.ToLookup(snapshot => (snapshot.Namespace(), snapshot.Spec.Cluster));
+        ILookup<string, RecordedEvent> events = data.Events.ToLookup(each => each.Regarding.Uid);
+        ClusterRow[] rows =
+        [
+            .. data.Clusters.Select(each => new ClusterRow(each, [.. snapshots[(each.Namespace(), each.Name())]]))
+                .OrderBy(row => row.Rank)
+                .ThenBy(row => row.Cluster.Namespace(), StringComparer.Ordinal)
+                .ThenBy(row => row.Cluster.Name(), StringComparer.Ordinal).Take(ClustersMax),
+        ];
+        var summary = new SummarySection(data, rows.Length);
+        return new PageView(
+        [
+            new Part(Summary, "", summary.Write()),
+            .. rows.Select(row => new Part(
+                $"{row.Cluster.Namespace()}/{row.Cluster.Name()}",
+                ClusterStates.TextOf(row.State),
+                new ClusterSection(row, [.. events[row.Cluster.Uid()]], data.History(row.Cluster), rows.Length == 1)
+                    .Write(data.Prefixes(row.Cluster)))),
+        ]);
+    }
+
+    /// <summary>Renders the whole HTML document.</summary>
+    public Markup Write() => Markup.Of(
+        $"""
+        <!DOCTYPE html>
+        <html lang="en">
+        <head>
+        <meta charset="utf-8">
+        <meta name="viewport" content="width=device-width, initial-scale=1">
+        <meta name="color-scheme" content="light dark">
+        <title>KvOperator</title>
+        <link rel="icon" href="data:,">
+        <noscript><meta http-equiv="refresh" content="10"></noscript>
+        {PageAssets.Style}
+        </head>
+        <body>
+        <header class="top"><h1>KvOperator</h1><p id="live"></p></header>
+        <p id="news" class="unseen" role="status"></p>
+        <main id="parts">
+        {Parts.Select(part => part.Element)}</main>
+        <footer><p>For advice on a cluster, run <code>kubectl kv status NAME</code>.</p></footer>
+        {PageAssets.Script}
+        </body>
+        </html>
+
+        """);
+
+    /// <summary>A replaceable section of the page.</summary>
+    internal sealed class Part
+    {
+        private const int MarkBytes = 9;
+
+        /// <param name="id">Identifies the section across renders.</param>
+        /// <param name="news">Text that screen readers announce when it changes; may be empty.</param>
+        /// <param name="inner">The content.</param>
+        public Part(string id, string news, Markup inner)
+        {
+            Id = id;
+            byte[] hash = SHA256.HashData(Encoding.UTF8.GetBytes(inner.ToString()));
+            Mark = Convert.ToBase64String(hash.AsSpan(0, MarkBytes));
+            Element = Markup.Of(
+                $"""
+                <div class="part" data-part="{id}" data-mark="{Mark}" data-news="{news}">
+                {inner}</div>
+
+                """);
+        }
+
+        public string Id { get; }
+
+        /// <summary>A hash of the content.</summary>
+        public string Mark { get; }
+
+        public Markup Element { get; }
+    }
+}

@@ -1,0 +1,60 @@
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Backups.Snapshots.Model;
+
+namespace Kv.Operator.StatusPage;
+
+/// <summary>Renders a cluster's snapshots: unfinished ones first, then the newest.</summary>
+/// <param name="id">The HTML ID of the cluster's section.</param>
+/// <param name="cluster">The cluster's display name.</param>
+/// <param name="snapshots">All snapshots of the cluster.</param>
+internal sealed class SnapshotTable(string id, string cluster, IReadOnlyList<V1KvSnapshot> snapshots)
+{
+    private const int RowsMax = 5;
+
+    private static readonly string[] Columns =
+        ["Snapshot", "Phase", "When", "Revision", "Size", "Verified", "Location or message"];
+
+    public Markup Write()
+    {
+        if (snapshots.Count == 0)
+            return Markup.Empty;
+        V1KvSnapshot[] shown =
+        [
+            .. snapshots.OrderBy(SnapshotReport.IsOver).ThenByDescending(WhenOf)
+                .ThenBy(snapshot => snapshot.Name(), StringComparer.Ordinal).Take(RowsMax),
+        ];
+        int left = snapshots.Count - shown.Length;
+        string caption = left == 0
+            ? $"Snapshots of {cluster}"
+            : $"Snapshots of {cluster}: {shown.Length} of {snapshots.Count}";
+        return Tables.Of($"{id}-snapshots", caption, Columns, shown.Select(Row));
+    }
+
+    private static Markup[] Row(V1KvSnapshot snapshot)
+    {
+        KvSnapshotStatus status = snapshot.Status ?? new KvSnapshotStatus();
+        string phase = status.Phase ?? SnapshotReport.Pending;
+        Markup shownPhase = phase switch
+        {
+            _ when SnapshotReport.IsUnconfirmed(snapshot) =>
+                DisplayFormat.YesOrNo(false, "", SnapshotReport.Unconfirmed),
+            SnapshotReport.Done => DisplayFormat.YesOrNo(true, phase, ""),
+            SnapshotReport.Failed => DisplayFormat.YesOrNo(false, "", phase),
+            _ => Markup.Of($"<strong>{phase}</strong>"),
+        };
+        return
+        [
+            DisplayFormat.Text(snapshot.Name()),
+            shownPhase,
+            DisplayFormat.Time(WhenOf(snapshot)),
+            status.Revision is { } revision ? Markup.Of($"{revision}") : DisplayFormat.Nothing,
+            status.Size is { } size ? Markup.Of($"{DisplayFormat.Bytes(size)}") : DisplayFormat.Nothing,
+            DisplayFormat.YesOrNo(status.Verified, "yes", "no"),
+            phase == SnapshotReport.Done ? DisplayFormat.Code(status.Location) : DisplayFormat.Text(status.Message),
+        ];
+    }
+
+    private static DateTime? WhenOf(V1KvSnapshot snapshot) =>
+        snapshot.Status?.CompletedAt ?? snapshot.Status?.StartedAt ?? snapshot.CreationTimestamp();
+}

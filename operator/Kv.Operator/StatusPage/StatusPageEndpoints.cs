@@ -1,0 +1,62 @@
+using Microsoft.AspNetCore.Http;
+
+namespace Kv.Operator.StatusPage;
+
+/// <summary>The read-only status page: <c>/</c> serves the HTML and <c>/events</c> streams updates. It uses only the
+/// informer caches and never queries the API server or a member.</summary>
+public sealed class StatusPageEndpoints
+{
+    private readonly PageCache _feed;
+    private readonly PageStreams _streams;
+
+    /// <param name="read">Reads the caches; called at most once a second.</param>
+    /// <param name="time">The clock for delays.</param>
+    /// <param name="cancellationToken">Ends the event streams.</param>
+    public StatusPageEndpoints(Func<PageData> read, TimeProvider time, CancellationToken cancellationToken)
+        : this(new PageCache(read, time), time, cancellationToken)
+    {
+    }
+
+    internal StatusPageEndpoints(PageCache feed, PageStreams streams) => (_feed, _streams) = (feed, streams);
+
+    private StatusPageEndpoints(PageCache feed, TimeProvider time, CancellationToken cancellationToken)
+        : this(feed, new PageStreams(feed, time, cancellationToken))
+    {
+    }
+
+    /// <summary>Signals that displayed data may have changed.</summary>
+    public void OnChange() => _feed.OnChange();
+
+    /// <summary>Answers <c>/</c>.</summary>
+    public async Task ShowAsync(HttpContext context)
+    {
+        if (!IsRead(context))
+            return;
+        context.Response.ContentType = "text/html; charset=utf-8";
+        if (HttpMethods.IsGet(context.Request.Method))
+            await context.Response.WriteAsync(_feed.Read().View.Write().ToString(), context.RequestAborted);
+    }
+
+    /// <summary>Answers <c>/events</c>.</summary>
+    public async Task StreamEventsAsync(HttpContext context)
+    {
+        if (IsRead(context) && HttpMethods.IsGet(context.Request.Method))
+            await _streams.ServeAsync(context);
+    }
+
+    private static bool IsRead(HttpContext context)
+    {
+        IHeaderDictionary headers = context.Response.Headers;
+        headers.CacheControl = "no-store";
+        headers.ContentSecurityPolicy = PageAssets.Policy;
+        headers.XContentTypeOptions = "nosniff";
+        headers.XFrameOptions = "DENY";
+        headers["Referrer-Policy"] = "no-referrer";
+        headers["Cross-Origin-Resource-Policy"] = "same-origin";
+        if (HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method))
+            return true;
+        context.Response.StatusCode = StatusCodes.Status405MethodNotAllowed;
+        headers.Allow = "GET, HEAD";
+        return false;
+    }
+}

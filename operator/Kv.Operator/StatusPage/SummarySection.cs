@@ -1,0 +1,102 @@
+using Kv.Operator.Api;
+
+namespace Kv.Operator.StatusPage;
+
+/// <summary>Renders the summary: this process's state and the number of clusters in each state.</summary>
+/// <param name="data">The page's data.</param>
+/// <param name="shown">The number of clusters on the page.</param>
+internal sealed class SummarySection(PageData data, int shown)
+{
+    /// <summary>The starter manifest from docs/start/install.md.</summary>
+    private const string FirstCluster =
+        """
+        kubectl apply -f - <<EOF
+        apiVersion: kvoperator.io/v1
+        kind: KvCluster
+        metadata: { name: demo }
+        spec:
+          replicas: 3
+          storage: { size: 1Gi }
+          tls: { client: { requireClientCertificate: true }, peer: {} }
+        EOF
+        """;
+
+    private static readonly ClusterState[] States = Enum.GetValues<ClusterState>();
+
+    public Markup Write() => Markup.Of(
+        $"""
+        <section class="summary" aria-labelledby="summary"><h2 id="summary" class="unseen">Summary</h2>
+        {Process()}{Counts()}{Empty()}{More()}</section>
+
+        """);
+
+    private Markup Process()
+    {
+        string part = data.Leads ? "This operator is the leader" : "This operator is on standby";
+        string where = data.Namespaces.Count == 0
+            ? "all namespaces"
+            : $"the namespaces {string.Join(", ", data.Namespaces)}";
+        Markup trouble = data.Trouble is { } text
+            ? Markup.Of($"""<p class="note no">{StatusIcons.Bad}This operator is unhealthy: {text}</p>""")
+            : Markup.Empty;
+        return Markup.Of(
+            $"""
+            <p class="process">{part}. It watches {where}. Default node version: {data.DefaultVersion}.</p>{trouble}
+            """);
+    }
+
+    private Markup Counts()
+    {
+        if (data.Clusters.Count == 0)
+            return Markup.Empty;
+        var counts = data.Clusters.CountBy(ClusterStates.Of).ToDictionary();
+        IEnumerable<Markup> lines = States.Where(counts.ContainsKey).Select(state => Markup.Of(
+            $"""
+            <li class="badge {ClusterStates.LookOf(state)}">{StatusIcons.Of(state)}<b>{counts[state]}</b>
+            {ClusterStates.TextOf(state)}</li>
+
+            """));
+        int serving = data.Clusters.Sum(cluster => MembersOf(cluster).Count(member => member.Healthy == true));
+        int members = data.Clusters.Sum(cluster => MembersOf(cluster).Count);
+        string clusters = data.Clusters.Count == 1 ? "cluster" : "clusters";
+        return Markup.Of(
+            $"""
+            <p>{data.Clusters.Count} {clusters}, {serving} of {members} members healthy.</p>
+            <ul class="counts">{lines}</ul>
+            """);
+    }
+
+    private Markup Empty()
+    {
+        if (data.Clusters.Count > 0)
+            return Markup.Empty;
+        if (!data.AreCachesFilled)
+        {
+            return Markup.Of(
+                $"""<p class="note">The operator is still loading the list of clusters.</p>""");
+        }
+
+        return Markup.Of(
+            $"""
+            <div class="empty"><h2>There are no clusters yet</h2>
+            <p>To create one, run:</p>
+            <pre id="first" tabindex="0"><code>{FirstCluster}</code></pre>
+            <p>The new cluster appears here automatically.</p></div>
+            """);
+    }
+
+    private Markup More()
+    {
+        int left = data.Clusters.Count - shown;
+        return left == 0
+            ? Markup.Empty
+            : Markup.Of(
+                $"""
+                <p class="note">{left} more not shown; clusters with problems come first. To list all, run
+                <code>kubectl get kvc -A</code>.</p>
+                """);
+    }
+
+    private static IList<KvMemberStatus> MembersOf(V1KvCluster cluster) =>
+        ClusterStates.Of(cluster) == ClusterState.Hibernated ? [] : cluster.Status?.Members ?? [];
+}
