@@ -45,7 +45,7 @@ public static class KubernetesClientExtensions
                 var rest = options with { Limit = PageSize, Continue = next, ResourceVersion = null };
                 page = await ReadAsync(rest);
             }
-            catch (KubernetesException expired) when (expired.IsGone)
+            catch (KubernetesException exception) when (exception.IsGone)
             {
                 // The continue token has expired. Fall back to an unpaged list, which cannot expire halfway.
                 var whole = options with { Limit = null, Continue = null };
@@ -181,11 +181,11 @@ public static class KubernetesClientExtensions
             {
                 return await client.PatchAsync(entity, changed, cancellationToken);
             }
-            catch (KubernetesException conflict) when (conflict.IsConflict && attempt < ModifyTriesMax)
+            catch (KubernetesException exception) when (exception.IsConflict && attempt < ModifyTriesMax)
             {
                 await Task.Delay(ModifyPause * attempt, cancellationToken);
             }
-            catch (KubernetesException gone) when (gone.Code == HttpStatusCode.NotFound)
+            catch (KubernetesException exception) when (exception.Code == HttpStatusCode.NotFound)
             {
                 return null;
             }

@@ -8,7 +8,6 @@ using Kv.Operator.Clusters.Model;
 using Kv.Operator.Hosting;
 using Kv.Operator.Hosting.Caches;
 using Kv.Operator.Hosting.CommandLine;
-using Kv.Operator.Hosting.Controllers;
 using Kv.Telemetry;
 using Kv.Tools;
 using Microsoft.AspNetCore.Builder;
@@ -75,9 +74,9 @@ internal static class Program
                 Console.Out.WriteLine(time.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ssZ", CultureInfo.InvariantCulture));
             return 0;
         }
-        catch (FormatException fault)
+        catch (FormatException exception)
         {
-            Console.Error.WriteLine($"{fault.Message}.");
+            Console.Error.WriteLine($"{exception.Message}.");
             return ExitRefused;
         }
     }
@@ -86,12 +85,12 @@ internal static class Program
     private static async Task<int> RunAsync(string[] arguments)
     {
         var options = OperatorOptions.Parse(
-            arguments, Environment.GetEnvironmentVariable, out IReadOnlyList<string> faults);
+            arguments, Environment.GetEnvironmentVariable, out IReadOnlyList<string> problems);
         var telemetry = ReadTelemetry(out IReadOnlyList<string> wrongVariables);
-        faults = [.. faults, .. wrongVariables];
-        if (faults.Count > 0)
+        problems = [.. problems, .. wrongVariables];
+        if (problems.Count > 0)
         {
-            Console.Error.WriteLine(string.Join('\n', faults));
+            Console.Error.WriteLine(string.Join('\n', problems));
             Console.Error.Write(OperatorOptions.Help);
             return ExitRefused;
         }
@@ -115,20 +114,20 @@ internal static class Program
                 await work;
             return 0;
         }
-        catch (Exception failure)
+        catch (Exception exception)
         {
             var logger = app.Services.GetRequiredService<ILogger>();
-            Hosting.Controllers.Log.Failed(logger, failure.Message);
+            Hosting.Controllers.Log.Failed(logger, exception.Message);
             return ExitFailed;
         }
     }
 
-    private static TelemetrySettings ReadTelemetry(out IReadOnlyList<string> faults)
+    private static TelemetrySettings ReadTelemetry(out IReadOnlyList<string> problems)
     {
         var found = new List<string>();
         var identity = new TelemetryIdentity("kv-operator", Releases.Current, Environment.MachineName);
         var settings = new OtelVariables(Environment.GetEnvironmentVariable, found).Read(identity);
-        faults = found;
+        problems = found;
         return settings;
     }
 }

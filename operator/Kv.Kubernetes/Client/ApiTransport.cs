@@ -70,8 +70,8 @@ internal sealed class ApiTransport(
                 pause = busy;
                 code = (int)outcome.Failure.Code;
             }
-            catch (Exception failure) when (
-                failure is HttpRequestException or IOException
+            catch (Exception exception) when (
+                exception is HttpRequestException or IOException
                 && request is { IsStream: false, Method.Method: "GET" }
                 && attempt < ReadTriesMax)
             {
@@ -123,18 +123,18 @@ internal sealed class ApiTransport(
             var response = await SendOnceAsync(request, either.Token);
             return new Outcome<T>(await read(response, either.Token), Failure: null, RetryAfter: null);
         }
-        catch (HttpOperationException refused)
+        catch (HttpOperationException exception)
         {
-            return new Outcome<T>(default, ApiFailure.Of(request, refused.Response), RetryAfter(refused.Response));
+            return new Outcome<T>(default, ApiFailure.Of(request, exception.Response), RetryAfter(exception.Response));
         }
-        catch (OperationCanceledException late) when (!cancellationToken.IsCancellationRequested)
+        catch (OperationCanceledException exception) when (!cancellationToken.IsCancellationRequested)
         {
             // Both our request timeout and the connect timeout surface as cancellations, which callers would not treat
             // as failures.
             string what = limit.IsCancellationRequested
                 ? $"timed out after {config.Timeout.TotalSeconds} s"
                 : "timed out before it could be sent";
-            throw new TimeoutException($"{request} {what}.", late);
+            throw new TimeoutException($"{request} {what}.", exception);
         }
     }
 
@@ -150,18 +150,18 @@ internal sealed class ApiTransport(
             code = response.StatusCode;
             return response;
         }
-        catch (HttpOperationException refused)
+        catch (HttpOperationException exception)
         {
-            code = refused.Response.StatusCode;
+            code = exception.Response.StatusCode;
             if (code == HttpStatusCode.Unauthorized)
                 config.Credential.Reject(login);
             throw;
         }
-        catch (HttpRequestException failure) when (failure.InnerException is { } cause)
+        catch (HttpRequestException exception) when (exception.InnerException is { } cause)
         {
             // Callers log only the message, and the runtime's own just refers to the inner exception.
             throw new HttpRequestException(
-                failure.HttpRequestError, $"the connection to {_host} failed: {cause.Message}", cause);
+                exception.HttpRequestError, $"the connection to {_host} failed: {cause.Message}", cause);
         }
         finally
         {
@@ -200,10 +200,10 @@ internal sealed class ApiTransport(
                 metrics.CountResponseBytes(request, _host, body.Count);
                 return answer ?? throw new JsonException("null");
             }
-            catch (JsonException wrong)
+            catch (JsonException exception)
             {
                 throw new IOException(
-                    $"{request}: the response is not a valid {typeof(T).Name}: {wrong.Message}", wrong);
+                    $"{request}: the response is not a valid {typeof(T).Name}: {exception.Message}", exception);
             }
         }
     }

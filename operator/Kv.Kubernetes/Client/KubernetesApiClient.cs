@@ -43,7 +43,7 @@ public sealed class KubernetesApiClient : IKubernetesClient
             var request = new ApiRequest(HttpMethod.Get, path) { Verb = "get" };
             return await _transport.SendAsync<TEntity>(request, cancellationToken);
         }
-        catch (KubernetesException missing) when (missing.IsNotFound)
+        catch (KubernetesException exception) when (exception.IsNotFound)
         {
             return null;
         }
@@ -148,8 +148,8 @@ public sealed class KubernetesApiClient : IKubernetesClient
         {
             return await _transport.SendAsync<TEntity>(With(request, options), cancellationToken);
         }
-        catch (KubernetesException denied) when (denied.IsForbidden
-            && denied.Message.Contains("cannot patch resource", StringComparison.Ordinal)
+        catch (KubernetesException exception) when (exception.IsForbidden
+            && exception.Message.Contains("cannot patch resource", StringComparison.Ordinal)
             && patch is { Type: V1Patch.PatchType.MergePatch, Content: JsonObject change })
         {
             // Roles written for earlier versions allow only update. Raw JSON keeps the fields that the models lack.
@@ -181,7 +181,7 @@ public sealed class KubernetesApiClient : IKubernetesClient
             await _transport.SendAsync<JsonObject>(request, cancellationToken);
             return true;
         }
-        catch (KubernetesException missing) when (missing.IsNotFound)
+        catch (KubernetesException exception) when (exception.IsNotFound)
         {
             return false;
         }

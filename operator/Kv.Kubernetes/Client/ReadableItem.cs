@@ -30,14 +30,14 @@ internal sealed class ReadableItemConverter : JsonConverterFactory
             {
                 return new ReadableItem<T>(JsonSerializer.Deserialize<T>(ref reader, options), Failure: null);
             }
-            catch (JsonException wrong)
+            catch (JsonException exception)
             {
                 reader = start;
                 V1ObjectMeta metadata = JsonSerializer.Deserialize<Named>(ref reader, options)!.Metadata;
                 var key = new ObjectKey(metadata.NamespaceProperty, metadata.Name ?? "");
                 return new ReadableItem<T>(
                     Entity: null,
-                    new UnreadableObject(WatchEventType.Added, key, metadata.ResourceVersion, wrong.Message));
+                    new UnreadableObject(WatchEventType.Added, key, metadata.ResourceVersion, exception.Message));
             }
         }
 

@@ -93,9 +93,9 @@ internal static class WatchFrames
                 _ => throw new IOException($"{request}: a watch event has the unknown type '{type}'."),
             };
         }
-        catch (JsonException wrong)
+        catch (JsonException exception)
         {
-            throw new IOException($"{request}: a watch event is truncated or invalid: {wrong.Message}", wrong);
+            throw new IOException($"{request}: a watch event is truncated or invalid: {exception.Message}", exception);
         }
     }
 

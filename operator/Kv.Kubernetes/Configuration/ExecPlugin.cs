@@ -87,11 +87,11 @@ internal sealed class ExecPlugin(KubeConfigExec exec, JsonObject? cluster, TimeP
             process.Start();
             return process;
         }
-        catch (Exception failure) when (
-            failure is Win32Exception or ArgumentException or k8s.Exceptions.KubeConfigException)
+        catch (Exception exception) when (
+            exception is Win32Exception or ArgumentException or k8s.Exceptions.KubeConfigException)
         {
             throw new KubeConfigException(
-                $"{Name} cannot be run: {failure.Message}. {exec.InstallHint}".TrimEnd(), failure);
+                $"{Name} cannot be run: {exception.Message}. {exec.InstallHint}".TrimEnd(), exception);
         }
     }
 
@@ -107,10 +107,10 @@ internal sealed class ExecPlugin(KubeConfigExec exec, JsonObject? cluster, TimeP
                 throw new JsonException("it must have both a certificate and a key, or neither");
             return status.IsValid() ? status : throw new JsonException("it has neither a token nor a certificate");
         }
-        catch (JsonException failure)
+        catch (JsonException exception)
         {
             throw new KubeConfigException(
-                $"The output of the credential plugin {exec.Command} is invalid: {failure.Message}", failure);
+                $"The output of the credential plugin {exec.Command} is invalid: {exception.Message}", exception);
         }
     }
 

@@ -58,15 +58,15 @@ internal static class KubeConfigFiles
             ResolvePaths(file, Path.GetDirectoryName(Path.GetFullPath(path))!);
             return file;
         }
-        catch (YamlException wrong)
+        catch (YamlException exception)
         {
             throw new KubeConfigException(
-                $"{path}: Line {wrong.Start.Line}: {wrong.GetBaseException().Message}", wrong);
+                $"{path}: Line {exception.Start.Line}: {exception.GetBaseException().Message}", exception);
         }
-        catch (Exception failure) when (
-            failure is IOException or UnauthorizedAccessException or InvalidOperationException)
+        catch (Exception exception) when (
+            exception is IOException or UnauthorizedAccessException or InvalidOperationException)
         {
-            throw new KubeConfigException($"{path}: {failure.Message}", failure);
+            throw new KubeConfigException($"{path}: {exception.Message}", exception);
         }
     }
 

@@ -138,9 +138,9 @@ internal static class KubeConfigReader
                 ? data
                 : Encode(File.ReadAllText(path)) ?? throw new IOException($"{path} is empty.");
         }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            throw new KubeConfigException($"The client certificate cannot be read: {failure.Message}", failure);
+            throw new KubeConfigException($"The client certificate cannot be read: {exception.Message}", exception);
         }
     }
 
@@ -153,9 +153,9 @@ internal static class KubeConfigReader
         {
             return Convert.FromBase64String(base64);
         }
-        catch (FormatException failure)
+        catch (FormatException exception)
         {
-            throw new KubeConfigException($"{field} in the kubeconfig is not valid base64.", failure);
+            throw new KubeConfigException($"{field} in the kubeconfig is not valid base64.", exception);
         }
     }
 

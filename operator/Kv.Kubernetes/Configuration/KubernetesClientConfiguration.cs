@@ -65,10 +65,10 @@ public sealed record KubernetesClientConfiguration
         {
             return OfAccount(Settings.InClusterConfig(), AccountFolder, TimeProvider.System);
         }
-        catch (Exception failure) when (failure is k8s.Exceptions.KubeConfigException
+        catch (Exception exception) when (exception is k8s.Exceptions.KubeConfigException
             or IOException or UnauthorizedAccessException or CryptographicException or FormatException)
         {
-            throw new KubeConfigException($"The pod's service account cannot be used: {failure.Message}", failure);
+            throw new KubeConfigException($"The pod's service account cannot be used: {exception.Message}", exception);
         }
     }
 

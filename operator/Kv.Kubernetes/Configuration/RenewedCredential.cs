@@ -48,12 +48,12 @@ internal sealed class RenewedCredential(
                 ? token
                 : throw new KubeConfigException($"The token file {path} is empty.");
         }
-        catch (Exception failure) when (
-            failure is AggregateException or IOException or UnauthorizedAccessException or FormatException)
+        catch (Exception exception) when (
+            exception is AggregateException or IOException or UnauthorizedAccessException or FormatException)
         {
             cancellationToken.ThrowIfCancellationRequested();
             throw new KubeConfigException(
-                $"The token file {path} cannot be read: {failure.GetBaseException().Message}", failure);
+                $"The token file {path} cannot be read: {exception.GetBaseException().Message}", exception);
         }
     }
 
@@ -78,9 +78,9 @@ internal sealed class RenewedCredential(
             all.ImportFromPem(pem);
             return [X509Certificate2.CreateFromPem(pem, key), .. all.Skip(1)];
         }
-        catch (Exception failure) when (failure is CryptographicException or ArgumentException or FormatException)
+        catch (Exception exception) when (exception is CryptographicException or ArgumentException or FormatException)
         {
-            throw new KubeConfigException($"The client certificate cannot be used: {failure.Message}", failure);
+            throw new KubeConfigException($"The client certificate cannot be used: {exception.Message}", exception);
         }
     }
 

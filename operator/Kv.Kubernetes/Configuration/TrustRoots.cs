@@ -30,9 +30,9 @@ public sealed class TrustRoots
         {
             return new TrustRoots(() => File.ReadAllBytes(path));
         }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            throw new KubeConfigException($"The CA bundle {path} cannot be read: {failure.Message}", failure);
+            throw new KubeConfigException($"The CA bundle {path} cannot be read: {exception.Message}", exception);
         }
     }
 
@@ -62,8 +62,8 @@ public sealed class TrustRoots
         {
             _roots = Load(_read());
         }
-        catch (Exception failure) when (
-            failure is IOException or UnauthorizedAccessException or KubeConfigException)
+        catch (Exception exception) when (
+            exception is IOException or UnauthorizedAccessException or KubeConfigException)
         {
             return fault;
         }
@@ -78,9 +78,9 @@ public sealed class TrustRoots
         {
             roots.ImportFromPem(System.Text.Encoding.ASCII.GetString(pem));
         }
-        catch (CryptographicException failure)
+        catch (CryptographicException exception)
         {
-            throw new KubeConfigException($"The CA bundle is not valid PEM: {failure.Message}", failure);
+            throw new KubeConfigException($"The CA bundle is not valid PEM: {exception.Message}", exception);
         }
 
         return roots.Count > 0

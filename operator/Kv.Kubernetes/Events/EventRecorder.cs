@@ -83,9 +83,9 @@ public sealed class EventRecorder : IAsyncDisposable
                         _logger, change.Reason, change.Regarding.Name ?? "", "the object has too many events");
                 }
             }
-            catch (Exception failure)
+            catch (Exception exception)
             {
-                Log.EventLost(_logger, change.Reason, change.Regarding.Name ?? "", failure.Message);
+                Log.EventLost(_logger, change.Reason, change.Regarding.Name ?? "", exception.Message);
             }
         }
     }

@@ -49,7 +49,7 @@ internal sealed class EventSeries(IKubernetesClient client, string controller, s
             await client.PatchAsync(series.Written, MergePatches.Of(new { series = last }), cancellationToken);
             return true;
         }
-        catch (KubernetesException gone) when (gone.IsNotFound)
+        catch (KubernetesException exception) when (exception.IsNotFound)
         {
             return false;
         }

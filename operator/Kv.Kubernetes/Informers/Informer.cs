@@ -130,24 +130,25 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
             {
                 return;
             }
-            catch (KubernetesException expired) when (expired.IsGone)
+            catch (KubernetesException exception) when (exception.IsGone)
             {
                 Log.WatchExpired(_logger, Name);
                 if (reflector.Forget() == ForgetOutcome.Again)
-                    await RestAsync(pause, expired.Message, cancellationToken);
+                    await RestAsync(pause, exception.Message, cancellationToken);
             }
-            catch (KubernetesException absent) when (_options.IsOptional && (absent.IsNotFound || absent.IsForbidden))
+            catch (KubernetesException exception)
+                when (_options.IsOptional && (exception.IsNotFound || exception.IsForbidden))
             {
                 OnContact(@namespace);
                 MarkSynced();
                 reflector.Forget();
-                await RestAsync(pause, absent.Message, cancellationToken);
+                await RestAsync(pause, exception.Message, cancellationToken);
             }
-            catch (Exception failure) when (
-                failure is KubernetesException or HttpRequestException or IOException or TimeoutException
+            catch (Exception exception) when (
+                exception is KubernetesException or HttpRequestException or IOException or TimeoutException
                     or Configuration.KubeConfigException)
             {
-                await RestAsync(pause, failure.Message, cancellationToken);
+                await RestAsync(pause, exception.Message, cancellationToken);
             }
         }
     }
@@ -301,9 +302,9 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
                 {
                     listener(change);
                 }
-                catch (Exception failure)
+                catch (Exception exception)
                 {
-                    Log.ListenerFailed(_logger, failure, Name);
+                    Log.ListenerFailed(_logger, exception, Name);
                 }
             }
         }

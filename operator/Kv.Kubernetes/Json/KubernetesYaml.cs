@@ -24,10 +24,10 @@ public static class KubernetesYaml
             int left = NodesMax;
             return [.. stream.Documents.Select(document => Convert(document.RootNode, ref left)).OfType<JsonNode>()];
         }
-        catch (YamlException wrong)
+        catch (YamlException exception)
         {
-            string finding = wrong.InnerException?.Message ?? wrong.Message;
-            throw new FormatException($"Line {wrong.Start.Line}: {finding}", wrong);
+            string finding = exception.InnerException?.Message ?? exception.Message;
+            throw new FormatException($"Line {exception.Start.Line}: {finding}", exception);
         }
     }
 
@@ -43,9 +43,9 @@ public static class KubernetesYaml
             return document.Deserialize<T>(options ?? KubernetesJson.Options)
                 ?? throw new FormatException($"Expected {typeof(T).Name}, got null.");
         }
-        catch (JsonException wrong)
+        catch (JsonException exception)
         {
-            throw new FormatException(wrong.Message, wrong);
+            throw new FormatException(exception.Message, exception);
         }
     }
 

@@ -90,9 +90,9 @@ public sealed class LeaderElector(
             // Read the Lease again, because the server may have applied a write whose response never arrived.
             await client.ModifyAsync<V1Lease>(config.LeaseName, config.LeaseNamespace, TryFree, cancellationToken);
         }
-        catch (Exception failure) when (IsRequestFailure(failure) || failure is OperationCanceledException)
+        catch (Exception exception) when (IsRequestFailure(exception) || exception is OperationCanceledException)
         {
-            Log.LeaseNotReleased(logger, _name, failure.Message);
+            Log.LeaseNotReleased(logger, _name, exception.Message);
         }
     }
 
@@ -149,13 +149,13 @@ public sealed class LeaderElector(
                 Observe(lease);
             return !IsHeldByAnother(lease) && await TryRenewAsync(lease, cancellationToken);
         }
-        catch (KubernetesException lost) when (lost.IsConflict || lost.IsAlreadyExists)
+        catch (KubernetesException exception) when (exception.IsConflict || exception.IsAlreadyExists)
         {
             return false;
         }
-        catch (Exception failure) when (IsRequestFailure(failure))
+        catch (Exception exception) when (IsRequestFailure(exception))
         {
-            Log.LeaseFailed(logger, _name, failure.Message);
+            Log.LeaseFailed(logger, _name, exception.Message);
             return false;
         }
     }
@@ -179,7 +179,7 @@ public sealed class LeaderElector(
             await WriteAsync(() => client.PatchAsync(lease, next, cancellationToken));
             return true;
         }
-        catch (KubernetesException lost) when (lost.IsConflict || lost.IsNotFound)
+        catch (KubernetesException exception) when (exception.IsConflict || exception.IsNotFound)
         {
             return false;
         }

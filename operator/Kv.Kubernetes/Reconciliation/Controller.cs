@@ -141,28 +141,28 @@ public sealed class Controller<TEntity> : IController, IDisposable
             ReconcileSpan.AddEvent("timeout");
             Fail(key, $"The reconciliation timed out after {_options.ReconcileMax}.");
         }
-        catch (TerminalReconcileException terminal)
+        catch (TerminalReconcileException exception)
         {
             _metrics.CountTerminal(Name);
             CountResult("error");
             _queue.Forget(key);
-            Log.ReconcileEnded(_logger, Name, key, terminal.Message);
+            Log.ReconcileEnded(_logger, Name, key, exception.Message);
         }
-        catch (KubernetesException conflict) when (conflict.IsConflict)
+        catch (KubernetesException exception) when (exception.IsConflict)
         {
             CountResult("requeue");
-            Log.ReconcileConflicted(_logger, Name, key, _queue.AddRateLimited(key), conflict.Message);
+            Log.ReconcileConflicted(_logger, Name, key, _queue.AddRateLimited(key), exception.Message);
         }
-        catch (Exception failure) when (
-            failure is KubernetesException or HttpRequestException or IOException or TimeoutException)
+        catch (Exception exception) when (
+            exception is KubernetesException or HttpRequestException or IOException or TimeoutException)
         {
-            Fail(key, failure.Message);
+            Fail(key, exception.Message);
         }
-        catch (Exception failure)
+        catch (Exception exception)
         {
             _metrics.CountPanic(Name);
             CountResult("error");
-            Log.ReconcileBroke(_logger, failure, Name, key, _queue.AddRateLimited(key));
+            Log.ReconcileBroke(_logger, exception, Name, key, _queue.AddRateLimited(key));
         }
     }
 

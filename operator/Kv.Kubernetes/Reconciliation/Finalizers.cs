@@ -23,7 +23,7 @@ public static class Finalizers
             changed.RemoveFinalizer(name);
             return await client.PatchAsync(entity, changed, cancellationToken);
         }
-        catch (KubernetesException gone) when (gone.IsNotFound)
+        catch (KubernetesException exception) when (exception.IsNotFound)
         {
             return null;
         }

@@ -149,7 +149,7 @@ public sealed class ClusterReconciler(
         DateTimeOffset? window =
             desired.Problem is null ? RolloutWindows.NextOpening(layout.Spec, clock.GetUtcNow()) : null;
         desired = desired with { NeedsFinalizer = needsFinalizer, NextWindow = window };
-        (ClusterAction? obstacle, ClusterCertificates? certificates) =
+        (ClusterAction? problem, ClusterCertificates? certificates) =
             await PrepareAsync(objects, layout, desired, state, cancellationToken);
 
         // etcd's members stay for as long as a Service of the clients still leads to them.
@@ -175,7 +175,7 @@ public sealed class ClusterReconciler(
         ObservedCluster observed = observation.Observed with
         {
             Record = record,
-            AreCertificatesReady = obstacle is null,
+            AreCertificatesReady = problem is null,
             RaisesQuota = desired.Problem is null && StatusReport.RaisesQuota(layout, observation),
             AwaitsAliases = awaitsAliases,
             AwaitedAuth = AwaitedAuthOf(layout),
@@ -183,7 +183,7 @@ public sealed class ClusterReconciler(
         observed = await state.Check.AddAsync(client, clock, layout, new(desired, observed), cancellationToken);
         state.View = new PlanContext(desired, observed);
         Step step =
-            AccessReport.Add(PlanStep(desired, observed, obstacle, certificates is null), observation, isLockedOut);
+            AccessReport.Add(PlanStep(desired, observed, problem, certificates is null), observation, isLockedOut);
         step = step with
         {
             AdoptionDelay = state.Adoption.Observe(state.View, step),
@@ -215,7 +215,7 @@ public sealed class ClusterReconciler(
         {
             return await client.PatchAsync(cluster, changed, cancellationToken);
         }
-        catch (KubernetesException refused) when (refused.IsRefusal)
+        catch (KubernetesException exception) when (exception.IsRefusal)
         {
             return cluster; // The finalizer still works, and the cluster must still be maintained.
         }
@@ -260,27 +260,28 @@ public sealed class ClusterReconciler(
             state.ForgetRefusal(step.Action);
             return step.Action;
         }
-        catch (MemberCallException refused)
+        catch (MemberCallException exception)
         {
-            state.Adoption.Refusal = refused.Message;
+            state.Adoption.Refusal = exception.Message;
             throw;
         }
-        catch (KubernetesException refused) when (refused.IsRefusal && step.Action is ClusterAction.GrowVolume resize)
+        catch (KubernetesException exception)
+            when (exception.IsRefusal && step.Action is ClusterAction.GrowVolume resize)
         {
             // The plan reports this error once it has nothing else to do.
-            state.RefusedResize = (resize.Bytes, refused.Status.Message ?? "", clock.GetTimestamp());
+            state.RefusedResize = (resize.Bytes, exception.Status.Message ?? "", clock.GetTimestamp());
             return step.Action;
         }
-        catch (KubernetesException refused) when (
-            refused.IsForbidden && step.Action is ClusterAction.RestartPod { RollsTo.Length: > 0 } restart)
+        catch (KubernetesException exception) when (
+            exception.IsForbidden && step.Action is ClusterAction.RestartPod { RollsTo.Length: > 0 } restart)
         {
-            state.RefusedRollout = new RefusedRollout(restart, BlockOf(refused).Why, observation.Observed.Now);
+            state.RefusedRollout = new RefusedRollout(restart, BlockOf(exception).Why, observation.Observed.Now);
             return step.Action;
         }
-        catch (Exception refused) when (refused is KubernetesException { IsRefusal: true } or ObstacleException)
+        catch (Exception exception) when (exception is KubernetesException { IsRefusal: true } or BlockedException)
         {
             state.Refused = step.Action;
-            if (step.Action is ClusterAction.CreatePod create && refused is KubernetesException api &&
+            if (step.Action is ClusterAction.CreatePod create && exception is KubernetesException api &&
                 TemplateRules.HasOtherTemplate(state.View!, create.Member))
             {
                 // A quota refuses briefly after each deletion, and says nothing about the settings.
@@ -289,28 +290,28 @@ public sealed class ClusterReconciler(
                 record = TemplateRules.OnRefusal(state.View!, create.Member, api.Status.Message ?? "", wouldSpecCure);
             }
 
-            step = BlockedBy(step.Desired, BlockOf(refused)) with { IsProtected = step.IsProtected };
+            step = BlockedBy(step.Desired, BlockOf(exception)) with { IsProtected = step.IsProtected };
             layout = await ReportAsync(layout, observation, record, step, cancellationToken);
             PublishEvent(layout.Cluster, state, step);
             return step.Action;
         }
     }
 
-    private static ClusterAction.Blocked BlockOf(Exception refused) => refused is ObstacleException obstacle
-        ? new(obstacle.Obstacle, obstacle.Message)
+    private static ClusterAction.Blocked BlockOf(Exception refused) => refused is BlockedException problem
+        ? new(problem.BlockReason, problem.Message)
         : BlockOf((KubernetesException)refused);
 
     /// <summary>An invalid object implies an invalid spec. A forbidden object may be allowed later.</summary>
     private static ClusterAction.Blocked BlockOf(KubernetesException refused) => new(
-        refused.IsForbidden || refused.IsServerFault ? Obstacle.NotAllowed : Obstacle.InvalidSpec,
+        refused.IsForbidden || refused.IsServerFault ? BlockReason.NotAllowed : BlockReason.InvalidSpec,
         $"The API server rejected an object of this cluster: {refused.Status.Message}");
 
-    private static Step BlockedBy(DesiredCluster desired, ClusterAction obstacle) => obstacle switch
+    private static Step BlockedBy(DesiredCluster desired, ClusterAction problem) => problem switch
     {
-        ClusterAction.Blocked { Obstacle: Obstacle.InvalidSpec } =>
-            new Step(desired with { Problem = obstacle.Why }, ProgressReason.InvalidSpec, obstacle),
-        ClusterAction.Wait => new Step(desired, ProgressReason.Forming, obstacle),
-        _ => new Step(desired, ProgressReason.ForeignObject, obstacle),
+        ClusterAction.Blocked { BlockReason: BlockReason.InvalidSpec } =>
+            new Step(desired with { Problem = problem.Why }, ProgressReason.InvalidSpec, problem),
+        ClusterAction.Wait => new Step(desired, ProgressReason.Forming, problem),
+        _ => new Step(desired, ProgressReason.ForeignObject, problem),
     };
 
     /// <summary>Plans the next step. A problem with a Service or certificate blocks a new cluster. An existing cluster
@@ -318,20 +319,20 @@ public sealed class ClusterReconciler(
     /// <param name="isBlind">Whether missing certificates prevented querying the members. If so, that problem is
     /// reported instead of a wait.</param>
     private static Step PlanStep(
-        DesiredCluster desired, ObservedCluster observed, ClusterAction? obstacle, bool isBlind)
+        DesiredCluster desired, ObservedCluster observed, ClusterAction? problem, bool isBlind)
     {
-        if (obstacle is not null && observed.Record.ClusterId == 0)
-            return BlockedBy(desired, obstacle);
+        if (problem is not null && observed.Record.ClusterId == 0)
+            return BlockedBy(desired, problem);
         (PlanRule rule, ClusterAction action) = ClusterPlan.Explain(desired, observed);
-        if (obstacle is null)
+        if (problem is null)
             return new Step(desired, rule.Reason, action) { IsLastResort = ClusterPlan.IsLastResort(rule) };
 
-        Step blocked = BlockedBy(desired, obstacle);
+        Step blocked = BlockedBy(desired, problem);
         bool isIdle = action is ClusterAction.Nothing || ClusterPlan.IsLastResort(rule) ||
             (action.IsPassive && (isBlind || rule.Reason == ProgressReason.SwitchingTls));
         return isIdle
             ? blocked
-            : new Step(blocked.Desired, rule.Reason, action) { Beside = obstacle as ClusterAction.Blocked };
+            : new Step(blocked.Desired, rule.Reason, action) { Beside = problem as ClusterAction.Blocked };
     }
 
     private static bool IsTouched(DesiredCluster desired) =>
@@ -340,7 +341,7 @@ public sealed class ClusterReconciler(
     /// <summary>Reconciles Services and certificates before anything that needs them.</summary>
     /// <returns>The problem that blocks them, if any, and the certificates, or null if none are available for querying
     /// members.</returns>
-    private async Task<(ClusterAction? Obstacle, ClusterCertificates? Certificates)> PrepareAsync(
+    private async Task<(ClusterAction? BlockReason, ClusterCertificates? Certificates)> PrepareAsync(
         IClusterObjects objects,
         ClusterLayout layout,
         DesiredCluster desired,
@@ -357,7 +358,7 @@ public sealed class ClusterReconciler(
         await _claims.KeepAsync(objects, layout, state, cancellationToken);
         if (isTouched)
             await _authority.KeepAsync(layout, state, cancellationToken);
-        ClusterAction? ofTrust = await ObstacleOfAsync(
+        ClusterAction? ofTrust = await BlockOfAsync(
             layout, () => isTouched
                 ? AdoptingAsync(layout, () => ReadTrustAsync(true), cancellationToken)
                 : ReadTrustAsync(false));
@@ -366,11 +367,11 @@ public sealed class ClusterReconciler(
 
         // If the certificates cannot be updated, keep using the existing ones.
         if (ofTrust is not null)
-            await ObstacleOfAsync(layout, () => ReadTrustAsync(mayChange: false));
+            await BlockOfAsync(layout, () => ReadTrustAsync(mayChange: false));
         int voters = layout.Cluster.Status?.Members?.Count(member => member.Role is "Leader" or "Voter") ?? 0;
         Task KeepObjectsAsync() => _sharedObjects.KeepAsync(objects, layout, state, voters, cancellationToken);
         ClusterAction? ofObjects =
-            await ObstacleOfAsync(layout, () => AdoptingAsync(layout, KeepObjectsAsync, cancellationToken));
+            await BlockOfAsync(layout, () => AdoptingAsync(layout, KeepObjectsAsync, cancellationToken));
         return (ofTrust ?? ofObjects, certificates);
     }
 
@@ -381,7 +382,7 @@ public sealed class ClusterReconciler(
         {
             await prepare();
         }
-        catch (ObstacleException obstacle) when (obstacle.Obstacle == Obstacle.ForeignObject)
+        catch (BlockedException exception) when (exception.BlockReason == BlockReason.ForeignObject)
         {
             IReadOnlyList<string> adopted =
                 await new RestoredObjectKeeper(client).AdoptAsync(layout, cancellationToken);
@@ -394,25 +395,25 @@ public sealed class ClusterReconciler(
     }
 
     /// <summary>Runs a preparation step and returns the problem that blocked it, if any.</summary>
-    private async Task<ClusterAction?> ObstacleOfAsync(ClusterLayout layout, Func<Task> prepare)
+    private async Task<ClusterAction?> BlockOfAsync(ClusterLayout layout, Func<Task> prepare)
     {
         try
         {
             await prepare();
             return null;
         }
-        catch (ObstacleException obstacle)
+        catch (BlockedException exception)
         {
-            return new ClusterAction.Blocked(obstacle.Obstacle, obstacle.Message);
+            return new ClusterAction.Blocked(exception.BlockReason, exception.Message);
         }
-        catch (CertificatePendingException pending)
+        catch (CertificatePendingException exception)
         {
-            return new ClusterAction.Wait(pending.Message, Times.Recheck);
+            return new ClusterAction.Wait(exception.Message, Times.Recheck);
         }
-        catch (KubernetesException refused) when (
-            refused.IsRefusal || (refused.IsServerFault && layout.Cluster.Status?.ClusterId is not null))
+        catch (KubernetesException exception) when (
+            exception.IsRefusal || (exception.IsServerFault && layout.Cluster.Status?.ClusterId is not null))
         {
-            return BlockOf(refused); // a server fault may be a lasting webhook failure
+            return BlockOf(exception); // a server fault may be a lasting webhook failure
         }
     }
 

@@ -9,7 +9,6 @@ using Kv.Kubernetes.Informers;
 using Kv.Kubernetes.LeaderElection;
 using Kv.Kubernetes.Metrics;
 using Kv.Operator.Access.Certificates;
-using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Archives;
 using Kv.Operator.Backups.Restores;
@@ -208,7 +207,7 @@ internal static class OperatorHost
                 DefaultVersion = options.Defaults.DefaultVersion,
                 Leads = runtime.Working.IsCompleted,
                 AreCachesFilled = clusters.Synced.IsCompleted && snapshots.Synced.IsCompleted,
-                Trouble = runtime.Live.Run() is { IsHealthy: false, Report: var report } ? report : null,
+                Problem = runtime.Live.Run() is { IsHealthy: false, Report: var report } ? report : null,
             },
             TimeProvider.System,
             cancellationToken);

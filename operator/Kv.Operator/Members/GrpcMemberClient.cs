@@ -55,13 +55,13 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
                 Denial = isLeader && isAuthEnabled == true ? await CheckRootAsync(member, cancellationToken) : null,
             };
         }
-        catch (RpcException refused) when (IsLockedOut(refused))
+        catch (RpcException exception) when (IsLockedOut(exception))
         {
-            throw new MemberCallException(refused.Status.Detail, refused);
+            throw new MemberCallException(exception.Status.Detail, exception);
         }
-        catch (RpcException failure) when (!cancellationToken.IsCancellationRequested)
+        catch (RpcException exception) when (!cancellationToken.IsCancellationRequested)
         {
-            if (ConnectionFailure.Of(member, failure) is { } cause)
+            if (ConnectionFailure.Of(member, exception) is { } cause)
                 onFailure(cause);
             return null;
         }
@@ -73,23 +73,23 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         {
             return await LookAsync(member, cancellationToken);
         }
-        catch (RpcException refused) when (!cancellationToken.IsCancellationRequested)
+        catch (RpcException exception) when (!cancellationToken.IsCancellationRequested)
         {
-            if (InnermostOf(refused) is UnauthorizedAccessException outside)
-                throw new MemberCallException(outside.Message, refused);
-            bool isAboutTrust = IsTlsFailure(refused);
-            bool isShutOut = !isAboutTrust && IsClientCertificateRejected(member, refused);
-            string detail = (isAboutTrust ? InnermostOf(refused).Message : refused.Status.Detail).Split('\n')[0];
+            if (InnermostOf(exception) is UnauthorizedAccessException outside)
+                throw new MemberCallException(outside.Message, exception);
+            bool isAboutTrust = IsTlsFailure(exception);
+            bool isShutOut = !isAboutTrust && IsClientCertificateRejected(member, exception);
+            string detail = (isAboutTrust ? InnermostOf(exception).Message : exception.Status.Detail).Split('\n')[0];
             string hint = isShutOut ? " The member may not trust the operator's client certificate." : "";
-            throw new MemberCallException($"{detail}{hint} ({refused.StatusCode})", refused)
+            throw new MemberCallException($"{detail}{hint} ({exception.StatusCode})", exception)
             {
                 IsUntrusted = isAboutTrust || isShutOut,
-                IsDenied = IsLockedOut(refused),
+                IsDenied = IsLockedOut(exception),
             };
         }
-        catch (CryptographicException unreadable)
+        catch (CryptographicException exception)
         {
-            throw new MemberCallException(unreadable.Message, unreadable) { IsUntrusted = true };
+            throw new MemberCallException(exception.Message, exception) { IsUntrusted = true };
         }
     }
 
@@ -150,8 +150,8 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
                     new CompactionRequest { Revision = now.Header.Revision, Physical = true },
                     options), StoreLimit, cancellationToken);
         }
-        catch (MemberCallException refused) when (
-            refused.InnerException is RpcException { StatusCode: StatusCode.OutOfRange })
+        catch (MemberCallException exception) when (
+            exception.InnerException is RpcException { StatusCode: StatusCode.OutOfRange })
         {
             // Already compacted: nothing was written since the last compaction (for example, the database is full), or
             // another client compacted first.
@@ -195,9 +195,9 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
                 .AuthStatusAsync(new AuthStatusRequest(), Within(QueryTimeout, token: null, cancellationToken));
             return status.Enabled;
         }
-        catch (RpcException refused) when (!cancellationToken.IsCancellationRequested)
+        catch (RpcException exception) when (!cancellationToken.IsCancellationRequested)
         {
-            return Logins.IsRefused(refused) ? true : null;
+            return Logins.IsRefused(exception) ? true : null;
         }
     }
 
@@ -210,9 +210,9 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
                 .RoleListAsync(new AuthRoleListRequest(), options), cancellationToken);
             return null;
         }
-        catch (RpcException refused) when (!cancellationToken.IsCancellationRequested)
+        catch (RpcException exception) when (!cancellationToken.IsCancellationRequested)
         {
-            return IsLockedOut(refused) ? refused.Status.Detail : null;
+            return IsLockedOut(exception) ? exception.Status.Detail : null;
         }
     }
 
@@ -224,12 +224,12 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         {
             return await call(Within(limit, present, cancellationToken));
         }
-        catch (RpcException refused) when (
-            Logins.IsRefused(refused) && failure is not null && Logins.IsWrongPassword(failure))
+        catch (RpcException exception) when (
+            Logins.IsRefused(exception) && failure is not null && Logins.IsWrongPassword(failure))
         {
             throw failure;
         }
-        catch (RpcException refused) when (member.Login is { } login && Logins.IsRefused(refused))
+        catch (RpcException exception) when (member.Login is { } login && Logins.IsRefused(exception))
         {
             return await Logins.RetryIfStaleAsync(async () =>
             {
@@ -254,9 +254,9 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
             MemberEndpoint issuer = check.IsLearner ? login.Voter ?? member : member;
             return (await login.RenewAsync(channels, issuer, Within(limit, null, cancellationToken)), null);
         }
-        catch (RpcException failure) when (!cancellationToken.IsCancellationRequested)
+        catch (RpcException exception) when (!cancellationToken.IsCancellationRequested)
         {
-            return (token, failure);
+            return (token, exception);
         }
     }
 
@@ -287,7 +287,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         {
             return await new MemberState.MemberStateClient(invoker).DescribeAsync(new DescribeRequest(), options);
         }
-        catch (RpcException unknown) when (unknown.StatusCode == StatusCode.Unimplemented)
+        catch (RpcException exception) when (exception.StatusCode == StatusCode.Unimplemented)
         {
             Task<string> version = channels.ClusterVersionAsync(member, QueryTimeout, cancellationToken);
             MemberDescription state = await StatusHeaders.DescribeAsync(invoker, options);
@@ -357,7 +357,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
                 }),
             ];
         }
-        catch (RpcException refused) when (!Logins.IsRefused(refused))
+        catch (RpcException exception) when (!Logins.IsRefused(exception))
         {
             return null; // a voter without quorum
         }
@@ -390,10 +390,10 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
             return await LoggedInAsync(
                 member, limit, options => call(channels.For(member), options), cancellationToken);
         }
-        catch (RpcException refused) when (!cancellationToken.IsCancellationRequested)
+        catch (RpcException exception) when (!cancellationToken.IsCancellationRequested)
         {
             throw new MemberCallException(
-                $"{member.Member} could not {what}: {refused.Status.Detail} ({refused.StatusCode})", refused);
+                $"{member.Member} could not {what}: {exception.Status.Detail} ({exception.StatusCode})", exception);
         }
     }
 

@@ -51,7 +51,7 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
                 ? version.GetString() ?? ""
                 : "";
         }
-        catch (Exception fault) when (fault is JsonException or InvalidOperationException)
+        catch (Exception exception) when (exception is JsonException or InvalidOperationException)
         {
             return "";
         }
@@ -78,8 +78,8 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
             await response.EnsureSuccessStatusCode().Content.LoadIntoBufferAsync(bytesMax, end.Token);
             return await response.Content.ReadAsStringAsync(end.Token);
         }
-        catch (Exception fault) when (fault is HttpRequestException or InvalidOperationException ||
-            (fault is OperationCanceledException && !cancellationToken.IsCancellationRequested))
+        catch (Exception exception) when (exception is HttpRequestException or InvalidOperationException ||
+            (exception is OperationCanceledException && !cancellationToken.IsCancellationRequested))
         {
             return null;
         }
@@ -195,12 +195,12 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
 
             // Throwing, unlike returning false, brings the reason into the error message.
             RemoteCertificateValidationCallback = (_, shown, chain, errors) =>
-                FindFault(shown as X509Certificate2, chain, errors) is { } fault
-                    ? throw new AuthenticationException(fault)
+                FindProblem(shown as X509Certificate2, chain, errors) is { } problem
+                    ? throw new AuthenticationException(problem)
                     : true,
         };
 
-        string? FindFault(X509Certificate2? shown, X509Chain? chain, SslPolicyErrors errors)
+        string? FindProblem(X509Certificate2? shown, X509Chain? chain, SslPolicyErrors errors)
         {
             if (shown is null || chain is null)
                 return "tls: the server sent no certificate";

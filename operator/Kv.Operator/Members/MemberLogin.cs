@@ -50,7 +50,7 @@ public sealed class MemberLogin(string user, string password)
                 _accepted = token is null ? _accepted : Tuple.Create(name, secret);
                 return _token = token;
             }
-            catch (RpcException refused) when (Logins.IsWrongPassword(refused) && left.Count > 0)
+            catch (RpcException exception) when (Logins.IsWrongPassword(exception) && left.Count > 0)
             {
                 // Try the next one.
             }
@@ -64,8 +64,8 @@ public sealed class MemberLogin(string user, string password)
         {
             return await Logins.TokenAsync(new Auth.AuthClient(channels.For(member)), request, options);
         }
-        catch (RpcException refused) when (
-            refused.Status.Detail.Contains("learner", StringComparison.Ordinal) && _voter is { } voter)
+        catch (RpcException exception) when (
+            exception.Status.Detail.Contains("learner", StringComparison.Ordinal) && _voter is { } voter)
         {
             // A learner issues no tokens, but accepts those of the voters.
             return await Logins.TokenAsync(new Auth.AuthClient(channels.For(voter)), request, options);

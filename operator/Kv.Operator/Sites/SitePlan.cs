@@ -30,7 +30,7 @@ internal static class SitePlan
     {
         if (view.Desired is not { IsPaused: false, IsDeleting: false, Problem: null })
             return SiteTask.None;
-        if (SealRules.HasWork(cluster, view))
+        if (SourceSealRules.HasWork(cluster, view))
             return SiteTask.KeepSeal;
 
         bool hasStandbyVolume = !view.HasFormed && StandbyRules.VolumeOf(view) is not null;

@@ -68,7 +68,7 @@ public sealed class SiteReconciler(
 
     private async Task<TimeSpan?> KeepSealAsync(V1KvCluster cluster, PlanContext view, CancellationToken token)
     {
-        await new SealKeeper(client, calls, events).KeepAsync(cluster, view, clusters.VoterOf(cluster), token);
+        await new SourceSealKeeper(client, calls, events).KeepAsync(cluster, view, clusters.VoterOf(cluster), token);
         return view.Observed.Record.Hibernation is null ? Soon : null;
     }
 
@@ -91,9 +91,9 @@ public sealed class SiteReconciler(
         if (await FindRefusalAsync(mover.TakeAsync(step, layout, view, token)) is { } refusal)
             kept = kept with { Problem = refusal };
 
-        Verdict following =
-            kept.Problem is { } problem ? Verdict.False(problem) : StandbyReport.Assess(layout, standby?.Data);
-        Verdict promotable = await new PromotionNeeds(client, clock).CheckAsync(layout, view, standby, token);
+        Assessment following =
+            kept.Problem is { } problem ? problem : StandbyReport.Assess(layout, standby?.Data);
+        Assessment promotable = await new PromotionNeeds(client, clock).CheckAsync(layout, view, standby, token);
         KvStandbyStatus known = (volume is null ? null : layout.Cluster.Status.Standby) ?? new KvStandbyStatus();
         KvStandbyStatus status = step == VolumeStep.Add
             ? new KvStandbyStatus { SourceId = known.SourceId, RestoreUid = known.RestoreUid }
@@ -113,20 +113,20 @@ public sealed class SiteReconciler(
         promotable.Reason is PromotionSteps.MemberUntried or PromotionSteps.ArchiveUntried &&
         Now - promotable.LastTransitionTime < TimeSpan.FromMinutes(1);
 
-    private static async Task<Problem?> FindRefusalAsync(Task change)
+    private static async Task<Assessment?> FindRefusalAsync(Task change)
     {
         try
         {
             await change;
             return null;
         }
-        catch (KubernetesException refused) when (refused.IsRefusal)
+        catch (KubernetesException exception) when (exception.IsRefusal)
         {
-            return new Problem("NotAllowed", refused.Status.Message ?? refused.Message);
+            return Assessment.Problem("NotAllowed", exception.Status.Message ?? exception.Message);
         }
-        catch (ObstacleException obstacle)
+        catch (BlockedException exception)
         {
-            return new Problem("NotAllowed", obstacle.Message);
+            return Assessment.Problem("NotAllowed", exception.Message);
         }
     }
 
@@ -134,7 +134,7 @@ public sealed class SiteReconciler(
         ClusterLayout layout, PlanContext view, V1PersistentVolumeClaim[] claims, CancellationToken token)
     {
         var kept = new KeptPod();
-        Problem? refusal = await FindRefusalAsync(KeepAsync());
+        Assessment? refusal = await FindRefusalAsync(KeepAsync());
         return refusal is null ? kept : kept with { Problem = refusal };
 
         async Task KeepAsync()
@@ -182,7 +182,7 @@ public sealed class SiteReconciler(
         if (view.Observed.Record.Recovery is not { Source: RecoverySource.Standby } recovery)
             return;
         V1Pod? member = await client.GetAsync<V1Pod>(recovery.Member, layout.Namespace, token);
-        if (SourceMark.RevisionIn(member) is { } exact)
+        if (SourceNotice.RevisionIn(member) is { } exact)
             await StatusWriter.SaveAsync(client, layout.Cluster, next => next.Status.Standby?.Revision = exact, token);
     }
 
@@ -202,16 +202,16 @@ public sealed class SiteReconciler(
         }
 
         FolderOutcome outcome = await new FolderJobs(client, clock)
-            .RunAsync(SourceMark.FolderOf(layout), SourceMark.Build(layout, status), token);
-        Verdict verdict = SourceMark.Assess(outcome, status.SourceId, before);
-        await SaveAsync(layout, verdict.IsTrue ? null : status, [ConditionOf(layout, Notified, verdict)], token);
-        if (SourceMark.IsRetryDue(outcome, before, Now) && outcome.Job is { } failed)
+            .RunAsync(SourceNotice.FolderOf(layout), SourceNotice.Build(layout, status), token);
+        Assessment assessment = SourceNotice.Assess(outcome, status.SourceId, before);
+        await SaveAsync(layout, assessment.IsTrue ? null : status, [ConditionOf(layout, Notified, assessment)], token);
+        if (SourceNotice.IsRetryDue(outcome, before, Now) && outcome.Job is { } failed)
             await client.DeleteAsync(failed, "Background", token);
-        return verdict.IsTrue ? null : new[] { outcome.Recheck, 5 * Soon }.Min();
+        return assessment.IsTrue ? null : new[] { outcome.Recheck, 5 * Soon }.Min();
     }
 
-    private V1Condition ConditionOf(ClusterLayout layout, string type, Verdict verdict) =>
-        StatusWriter.Condition(layout.Cluster, type, verdict.Shorten(), Now);
+    private V1Condition ConditionOf(ClusterLayout layout, string type, Assessment assessment) =>
+        StatusWriter.Condition(layout.Cluster, type, assessment.Shorten(), Now);
 
     private Task SaveAsync(ClusterLayout layout, KvStandbyStatus? status, V1Condition[] own, CancellationToken token) =>
         StatusWriter.SaveAsync(

@@ -1,6 +1,5 @@
 using k8s.Models;
 using Kv.Kubernetes.Events;
-using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
@@ -80,13 +79,13 @@ internal sealed class ClusterSection(
         return Markup.Of(
             $"""
             <div class="doing"><p><strong>{what}</strong>{since}:{why}</p>
-            {Trouble()}{Upgrade()}{Recovery()}{Adoption()}</div>
+            {Problem()}{Upgrade()}{Recovery()}{Adoption()}</div>
 
             """);
     }
 
     /// <summary>Reasons are shown verbatim, so that users can look them up in docs/troubleshooting.md.</summary>
-    private Markup Trouble()
+    private Markup Problem()
     {
         if (ClusterStates.CauseOf(Cluster) is not { } condition)
             return Markup.Empty;

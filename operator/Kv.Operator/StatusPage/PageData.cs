@@ -35,5 +35,5 @@ public sealed record PageData
     public bool AreCachesFilled { get; init; } = true;
 
     /// <summary>This process's health problem; null if it is healthy.</summary>
-    public string? Trouble { get; init; }
+    public string? Problem { get; init; }
 }

@@ -88,13 +88,13 @@ internal sealed class PageStreams(PageCache feed, TimeProvider time, Cancellatio
     /// </summary>
     private static string MessageOf(PageView view, Dictionary<string, string> reported)
     {
-        PageView.Part[] changed = [.. view.Parts.Where(part => reported.GetValueOrDefault(part.Id) != part.Mark)];
+        PageView.Part[] changed = [.. view.Parts.Where(part => reported.GetValueOrDefault(part.Id) != part.Hash)];
         if (changed.Length == 0 && reported.Count == view.Parts.Count)
             return ":\n\n";
 
         reported.Clear();
         foreach (PageView.Part part in view.Parts)
-            reported[part.Id] = part.Mark;
+            reported[part.Id] = part.Hash;
 
         // Compact JSON contains no line breaks, which would end the event.
         string json = JsonSerializer.Serialize(

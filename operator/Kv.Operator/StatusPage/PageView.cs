@@ -72,7 +72,7 @@ internal sealed class PageView
     /// <summary>A replaceable section of the page.</summary>
     internal sealed class Part
     {
-        private const int MarkBytes = 9;
+        private const int HashBytes = 9;
 
         /// <param name="id">Identifies the section across renders.</param>
         /// <param name="news">Text that screen readers announce when it changes; may be empty.</param>
@@ -81,10 +81,10 @@ internal sealed class PageView
         {
             Id = id;
             byte[] hash = SHA256.HashData(Encoding.UTF8.GetBytes(inner.ToString()));
-            Mark = Convert.ToBase64String(hash.AsSpan(0, MarkBytes));
+            Hash = Convert.ToBase64String(hash.AsSpan(0, HashBytes));
             Element = Markup.Of(
                 $"""
-                <div class="part" data-part="{id}" data-mark="{Mark}" data-news="{news}">
+                <div class="part" data-part="{id}" data-mark="{Hash}" data-news="{news}">
                 {inner}</div>
 
                 """);
@@ -93,7 +93,7 @@ internal sealed class PageView
         public string Id { get; }
 
         /// <summary>A hash of the content.</summary>
-        public string Mark { get; }
+        public string Hash { get; }
 
         public Markup Element { get; }
     }

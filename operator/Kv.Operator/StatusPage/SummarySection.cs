@@ -36,12 +36,12 @@ internal sealed class SummarySection(PageData data, int shown)
         string where = data.Namespaces.Count == 0
             ? "all namespaces"
             : $"the namespaces {string.Join(", ", data.Namespaces)}";
-        Markup trouble = data.Trouble is { } text
+        Markup problem = data.Problem is { } text
             ? Markup.Of($"""<p class="note no">{StatusIcons.Bad}This operator is unhealthy: {text}</p>""")
             : Markup.Empty;
         return Markup.Of(
             $"""
-            <p class="process">{part}. It watches {where}. Default node version: {data.DefaultVersion}.</p>{trouble}
+            <p class="process">{part}. It watches {where}. Default node version: {data.DefaultVersion}.</p>{problem}
             """);
     }
 

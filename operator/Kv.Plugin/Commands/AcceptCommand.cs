@@ -103,9 +103,9 @@ internal static class AcceptCommand
                 ["lastTimestamp"] = $"{TimeProvider.System.GetUtcNow():s}Z",
             });
         }
-        catch (PluginException refusal)
+        catch (PluginException exception)
         {
-            run.Screen.Line($"No event records this: {refusal.Message}", Tone.Warning);
+            run.Screen.Line($"No event records this: {exception.Message}", Tone.Warning);
         }
     }
 

@@ -180,8 +180,8 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
             {
                 if (pod.Text("status.phase") is not ("" or "Pending"))
                     return null;
-                if (ObstacleOf(pod) is { Length: > 0 } obstacle && obstacle != shown)
-                    run.Screen.Line($"The Job's pod cannot start yet: {shown = obstacle}");
+                if (ProblemOf(pod) is { Length: > 0 } problem && problem != shown)
+                    run.Screen.Line($"The Job's pod cannot start yet: {shown = problem}");
                 continue;
             }
 
@@ -245,7 +245,7 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
     private async Task<JsonNode?> GetPodAsync(string name) =>
         (await run.Kubectl.GetAsync("pods", $"--selector=job-name={name}")).Items("items").FirstOrDefault();
 
-    private static string? ObstacleOf(JsonNode pod) => pod.Items("status.conditions")
+    private static string? ProblemOf(JsonNode pod) => pod.Items("status.conditions")
         .Where(each => each.Text("type") == "PodScheduled").Select(each => each.Text("message"))
         .Concat(pod.Items("status.containerStatuses").Select(each => each.Text("state.waiting.message")))
         .FirstOrDefault(text => text.Length > 0);

@@ -54,16 +54,17 @@ internal sealed class CommandTree
                 : await Parse(arguments).InvokeAsync(
                     new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null }, default);
         }
-        catch (Exception failure) when (_interrupted.IsCancellationRequested &&
-            failure is OperationCanceledException or RpcException)
+        catch (Exception exception) when (_interrupted.IsCancellationRequested &&
+            exception is OperationCanceledException or RpcException)
         {
             await Console.Error.WriteLineAsync("Interrupted. If a change was requested, it goes on.");
             return ExitInterrupted;
         }
-        catch (Exception failure)
-            when (failure is PluginException or RpcException or IOException or UnauthorizedAccessException)
+        catch (Exception exception)
+            when (exception is PluginException or RpcException or IOException or UnauthorizedAccessException)
         {
-            await Console.Error.WriteLineAsync($"Error: {(failure as RpcException)?.Status.Detail ?? failure.Message}");
+            await Console.Error.WriteLineAsync(
+                $"Error: {(exception as RpcException)?.Status.Detail ?? exception.Message}");
             return 1;
         }
     }

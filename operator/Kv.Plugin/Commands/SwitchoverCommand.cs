@@ -105,9 +105,9 @@ internal sealed class SwitchoverCommand(ClusterChange source, ClusterChange stan
             await (standby with { Timeout = limit }).FollowAsync(entity, IsDecided, "status.message");
             return null;
         }
-        catch (PluginException failure)
+        catch (PluginException exception)
         {
-            return $"{failure.Message}.";
+            return $"{exception.Message}.";
         }
     }
 

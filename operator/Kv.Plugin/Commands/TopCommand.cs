@@ -63,7 +63,7 @@ internal static class TopCommand
             else
                 ShowUsage(run, usage);
         }
-        catch (RpcException refused) when (refused.StatusCode == StatusCode.Unimplemented)
+        catch (RpcException exception) when (exception.StatusCode == StatusCode.Unimplemented)
         {
             await ScanAsync(run, calls, (byte)separator);
         }

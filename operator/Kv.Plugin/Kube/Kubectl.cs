@@ -48,9 +48,9 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
         {
             return Process.Start(start)!;
         }
-        catch (Win32Exception failure)
+        catch (Win32Exception exception)
         {
-            throw new PluginException($"cannot start kubectl: {failure.Message}");
+            throw new PluginException($"cannot start kubectl: {exception.Message}");
         }
     }
 

@@ -122,9 +122,9 @@ internal sealed class Report(Kubectl kubectl, ClusterView cluster, ZipArchive ar
             await using var writer = new StreamWriter(await archive.CreateEntry(name).OpenAsync(kubectl.Interrupted));
             await writer.WriteAsync(text);
         }
-        catch (PluginException failure)
+        catch (PluginException exception)
         {
-            _missing.Add($"{name}: {Redaction.OfText(failure.Message)}");
+            _missing.Add($"{name}: {Redaction.OfText(exception.Message)}");
         }
     }
 }

@@ -16,7 +16,7 @@ internal static class ConditionWait
     /// </returns>
     public static async Task<JsonNode?> ForStandbyAsync(ClusterChange standby)
     {
-        if (await RunAsync(standby, FindObstacle) is { } unmet)
+        if (await RunAsync(standby, FindProblem) is { } unmet)
             return unmet;
 
         // The trial of the mark only adds a warning, so the condition is true before that trial has ended.
@@ -25,7 +25,7 @@ internal static class ConditionWait
         return null;
     }
 
-    private static JsonNode? FindObstacle(ClusterView standby)
+    private static JsonNode? FindProblem(ClusterView standby)
     {
         if (standby.Says("SpecValid", "False"))
             return standby.Condition("SpecValid");

@@ -92,9 +92,9 @@ internal static class Switchovers
                 $"Warning: These Secrets have another password at the standby: {names}. After the switchover only " +
                 "that one works, so give it to their clients when they move.";
         }
-        catch (PluginException failure)
+        catch (PluginException exception)
         {
-            return $"Warning: The passwords of the two sites could not be compared: {failure.Message}";
+            return $"Warning: The passwords of the two sites could not be compared: {exception.Message}";
         }
     }
 

@@ -105,9 +105,9 @@ internal sealed class Credentials : ICertificateReader
         {
             return parse();
         }
-        catch (Exception failure) when (failure is CryptographicException or ArgumentException)
+        catch (Exception exception) when (exception is CryptographicException or ArgumentException)
         {
-            throw new IOException($"a certificate or its key is unusable: {failure.Message}", failure);
+            throw new IOException($"a certificate or its key is unusable: {exception.Message}", exception);
         }
     }
 

@@ -188,7 +188,7 @@ public sealed class ChainTests : IDisposable
                 string head = $"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: {Body.Length}\r\n\r\n";
                 await stream.WriteAsync(Encoding.ASCII.GetBytes(head + Body), cancellationToken);
             }
-            catch (Exception fault) when (fault is AuthenticationException or IOException)
+            catch (Exception exception) when (exception is AuthenticationException or IOException)
             {
                 // One side rejected the other.
             }

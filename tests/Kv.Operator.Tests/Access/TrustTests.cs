@@ -108,7 +108,7 @@ public sealed class TrustTests : IDisposable
             Client = new ClientTlsSpec { Issuer = CertificateIssuer.Secret, SecretName = "mine", OperatorUser = "op" },
         });
 
-        var missing = await Assert.ThrowsAsync<ObstacleException>(() => PrepareAsync(layout));
+        var missing = await Assert.ThrowsAsync<BlockedException>(() => PrepareAsync(layout));
         ClusterCertificates meanwhile = await _trust.PrepareAsync(layout, mayChange: false, CancellationToken.None);
         _api.Add(SecretOf("demo-user-op-tls", own.ChainPem, own.KeyPem));
 
@@ -187,7 +187,7 @@ public sealed class TrustTests : IDisposable
         var authority = new TestAuthority();
         _api.Add(SecretOf("mine", authority.Issue("one", new()).ChainPem, authority.Issue("other", new()).KeyPem));
 
-        var refused = await Assert.ThrowsAsync<ObstacleException>(() => PrepareAsync(Layout(new TlsSpec
+        var refused = await Assert.ThrowsAsync<BlockedException>(() => PrepareAsync(Layout(new TlsSpec
         {
             Client = new ClientTlsSpec { Issuer = CertificateIssuer.Secret, SecretName = "mine" },
         })));
@@ -200,7 +200,7 @@ public sealed class TrustTests : IDisposable
     {
         _api.Add(new V1Secret { Metadata = new() { Name = "demo-ca", NamespaceProperty = "default" } });
 
-        var refused = await Assert.ThrowsAsync<ObstacleException>(
+        var refused = await Assert.ThrowsAsync<BlockedException>(
             () => PrepareAsync(Layout(new TlsSpec { Client = new ClientTlsSpec() })));
 
         Assert.Contains("demo-ca", refused.Message, StringComparison.Ordinal);
@@ -215,7 +215,7 @@ public sealed class TrustTests : IDisposable
             Client = new ClientTlsSpec { Issuer = CertificateIssuer.Secret, SecretName = "mine" },
         });
 
-        var absent = await Assert.ThrowsAsync<ObstacleException>(() => PrepareAsync(layout));
+        var absent = await Assert.ThrowsAsync<BlockedException>(() => PrepareAsync(layout));
         Assert.Contains("does not exist", absent.Message, StringComparison.Ordinal);
 
         _api.Add(new V1Secret
@@ -223,7 +223,7 @@ public sealed class TrustTests : IDisposable
             Metadata = new() { Name = "mine", NamespaceProperty = "default" },
             Data = new Dictionary<string, byte[]> { ["tls.crt"] = [1], ["tls.key"] = [1] },
         });
-        var partial = await Assert.ThrowsAsync<ObstacleException>(() => PrepareAsync(layout));
+        var partial = await Assert.ThrowsAsync<BlockedException>(() => PrepareAsync(layout));
         Assert.Contains("ca.crt", partial.Message, StringComparison.Ordinal);
     }
 
@@ -254,7 +254,7 @@ public sealed class TrustTests : IDisposable
     {
         _api.Add(SecretOf("mine", "no certificate", "no key"));
 
-        var refused = await Assert.ThrowsAsync<ObstacleException>(() => PrepareAsync(Layout(new TlsSpec
+        var refused = await Assert.ThrowsAsync<BlockedException>(() => PrepareAsync(Layout(new TlsSpec
         {
             Peer = new PeerTlsSpec { Issuer = CertificateIssuer.Secret, SecretName = "mine" },
         })));

@@ -34,7 +34,7 @@ public sealed class UserSecretTests : IDisposable
         const string Name = "demo-root-login";
         await KeepAsync(User("default", Name), Layout("default", "other"));
 
-        await Assert.ThrowsAsync<ObstacleException>(() =>
+        await Assert.ThrowsAsync<BlockedException>(() =>
             GeneratedLogins.CreateAsync(_api, Layout("default"), Name, "root", CancellationToken.None));
         Assert.Null(new LoginSecret(Name).Read(SecretIn("default")));
     }
@@ -46,7 +46,7 @@ public sealed class UserSecretTests : IDisposable
         ClusterLayout layout = Layout("default");
         layout.Spec.Tls = new() { Client = new() { Issuer = CertificateIssuer.CertManager, IssuerRef = new() } };
 
-        await Assert.ThrowsAsync<ObstacleException>(() => new CertificateManager(_api, TimeProvider.System)
+        await Assert.ThrowsAsync<BlockedException>(() => new CertificateManager(_api, TimeProvider.System)
             .PrepareAsync(layout, mayChange: true, CancellationToken.None));
         Assert.Empty(_api.All<V1Certificate>());
     }

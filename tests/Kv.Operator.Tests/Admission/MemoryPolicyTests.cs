@@ -52,7 +52,7 @@ public sealed class MemoryPolicyTests(ApiServerFixture fixture) : IClassFixture<
                 V1Pod admitted = await client.CreateAsync(chosen, new WriteOptions { DryRun = true });
                 return admitted.Spec.Containers[0].Resources.Limits?["memory"].ToString() == limit;
             }
-            catch (KubernetesException refused) when (refused.IsForbidden)
+            catch (KubernetesException exception) when (exception.IsForbidden)
             {
                 return false;
             }

@@ -1,6 +1,5 @@
 using k8s.Models;
 using Kv.Operator.Api;
-using Kv.Operator.Backups.Schedules;
 using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Tests.Reconciling;
 using Kv.Testing;

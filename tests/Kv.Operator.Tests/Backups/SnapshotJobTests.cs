@@ -193,7 +193,7 @@ public sealed class SnapshotJobTests : IDisposable
                 harness.Api.Change<V1KvSnapshot>(snapshot.Name(), each => each.Status = new KvSnapshotStatus
                 {
                     Phase = SnapshotReport.Running,
-                    Message = SnapshotReport.Troubled(new V1Job(), "connection refused"),
+                    Message = SnapshotReport.DescribeProblem(new V1Job(), "connection refused"),
                     JobProblem = "connection refused",
                 });
             }

@@ -2,7 +2,6 @@ using System.Globalization;
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Api;
-using Kv.Operator.Backups.Schedules;
 using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;

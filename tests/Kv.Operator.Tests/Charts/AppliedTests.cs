@@ -84,7 +84,7 @@ public sealed class AppliedTests(ApiServerFixture api) : IClassFixture<ApiServer
         {
             await api.Client.CreateAsync(path, value);
         }
-        catch (ApiFaultException fault) when (fault.Reason == "AlreadyExists")
+        catch (ApiFaultException exception) when (exception.Reason == "AlreadyExists")
         {
             // Already created for another values file.
         }

@@ -169,7 +169,7 @@ internal sealed class SandboxProgram : IDisposable
             return variables.Contains($"KV_SANDBOX={Folder}")
                 || words.Any(word => word.StartsWith(Folder, StringComparison.Ordinal));
         }
-        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             return false; // it has ended, or is not ours
         }

@@ -16,7 +16,7 @@ public sealed class ManualTests
             Directory.GetFiles(Path.Combine(ChartFiles.Root, "operator/Kv.Plugin/Clusters")).Select(File.ReadAllText));
         string[] findings = Find(source, @"new Finding\(\s*""?([A-Z]\w+)");
         string[] conditions = Find(source, @"\(""(\w+)"", ""(?:True|False)"", (?:true|false),\s+""\w");
-        string[] obstacles = Enum.GetNames<Obstacle>();
+        string[] obstacles = Enum.GetNames<BlockReason>();
         string firstCells = string.Concat(Find(TextOf("docs/troubleshooting.md"), @"(?m)^\|([^|]+)\|"));
 
         Assert.Contains("BackupKeyMissing", findings);
@@ -33,7 +33,7 @@ public sealed class ManualTests
         string[] exempt = ["docs/operate/upgrade", "docs/internals/", "docs/README.md", "docs/reference/platforms.md"];
         IEnumerable<DocPage> pages = DocPage.All.Where(page => Regex.IsMatch(page.Name, "^(docs/|charts/|README)"))
             .Where(page => !exempt.Any(start => page.Name.StartsWith(start, StringComparison.Ordinal)));
-        Version current = typeof(Obstacle).Assembly.GetName().Version!;
+        Version current = typeof(BlockReason).Assembly.GetName().Version!;
 
         Assert.All(pages.Select(page => page.Name), name => Assert.DoesNotContain(
             Find(TextOf(name), @"(?<![.\d])(10\.\d+)\.\d+(?!\.?\d)"),

@@ -41,7 +41,8 @@ internal sealed class FleetKubelet(IKubernetesClient client, SandboxClient raw)
                 {
                     await handle(change.Type, change.Entity);
                 }
-                catch (KubernetesException late) when (late.IsNotFound || late.IsConflict || late.IsAlreadyExists)
+                catch (KubernetesException exception)
+                    when (exception.IsNotFound || exception.IsConflict || exception.IsAlreadyExists)
                 {
                     // The object has changed since this event, and another event follows.
                 }

@@ -49,8 +49,8 @@ public sealed class AdoptionRangeTests
         listener.Stop(); // resets the connection, so that the query fails at once
 
         SourceObservation? look = await looking;
-        Assert.Equal(Obstacle.EtcdUnreachable, look!.Observed.Obstacle);
-        Assert.Equal(!isAllowed, look.Observed.Trouble.Contains("--adoption-ranges", StringComparison.Ordinal));
+        Assert.Equal(BlockReason.EtcdUnreachable, look!.Observed.BlockReason);
+        Assert.Equal(!isAllowed, look.Observed.Problem.Contains("--adoption-ranges", StringComparison.Ordinal));
     }
 
     [Theory]

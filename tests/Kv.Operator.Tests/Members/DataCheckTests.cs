@@ -52,7 +52,7 @@ public sealed class DataCheckTests
     [InlineData("write tmp: no space left on device; the repair needs room for a second database file", false)]
     public void A_full_volume_prevents_a_replacement_unless_only_the_repair_lacks_room(string error, bool isExternal) =>
         Assert.Equal(
-            (isExternal, !isExternal), (ReadEnded(error).HasExternalFault, ReadEnded(error).LacksRoomToRepair));
+            (isExternal, !isExternal), (ReadEnded(error).HasExternalProblem, ReadEnded(error).LacksRoomToRepair));
 
     private static ObservedPod ReadEnded(string error, int code = 1)
     {

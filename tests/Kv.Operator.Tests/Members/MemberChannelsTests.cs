@@ -82,12 +82,12 @@ public sealed class MemberChannelsTests
         {
             return await AcceptAsync(listener, other ?? leaf, over.Token);
         }
-        catch (IOException ended)
+        catch (IOException exception)
         {
             var why = await Assert.ThrowsAsync<RpcException>(() => call.ResponseAsync.WaitAsync(WaitTimeout));
 
             // The server's exception lacks the cause, so add the client's.
-            throw new IOException(why.Status.Detail, ended);
+            throw new IOException(why.Status.Detail, exception);
         }
         finally
         {

@@ -41,7 +41,7 @@ public sealed class PullErrorTests
 
         var result = JobResult.Of([Refused("containerStatuses", SnapshotJob.Container)], job, []);
 
-        Assert.Equal($"its pod cannot start (ErrImagePull): {Cause}", result.Trouble);
+        Assert.Equal($"its pod cannot start (ErrImagePull): {Cause}", result.Problem);
     }
 
     private static V1Pod Refused(string list, string container) => KubernetesYaml.Deserialize<V1Pod>($$"""

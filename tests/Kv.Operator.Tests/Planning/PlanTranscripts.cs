@@ -218,7 +218,7 @@ public sealed class PlanTranscripts
             AwaitsStart = pod == "held",
             StartedAt = Ago(command, "started"),
             ReportsBadData = command.Has("bad-data"),
-            Trouble = pod switch
+            Problem = pod switch
             {
                 "crashing" => PodProblem.Crashing,
                 "init-failing" => PodProblem.InitFailing,
@@ -279,13 +279,13 @@ public sealed class PlanTranscripts
         ? new ObservedSource(7)
         : new ObservedSource(
             0)
-        { Obstacle = Enum.Parse<Obstacle>(word, ignoreCase: true), Trouble = "(what is wrong)" };
+        { BlockReason = Enum.Parse<BlockReason>(word, ignoreCase: true), Problem = "(what is wrong)" };
 
     private static ObservedUpgradeSnapshot SnapshotFoundAs(string how, Command command) => new(how != "foreign")
     {
         IsGood = how == "good",
         EndedAt = how is "good" or "failed" ? Ago(command, "over") ?? Now : null,
-        Trouble = how is "failed" or "pending" ? "(what is wrong)" : "",
+        Problem = how is "failed" or "pending" ? "(what is wrong)" : "",
     };
 
     private static AlarmKind KindOf(string word) => word == "nospace" ? AlarmKind.NoSpace : AlarmKind.Corrupt;

@@ -192,7 +192,7 @@ public sealed class SimulatedCluster(Random random)
     {
         pod.UpSince = null;
         pod.Crashes++;
-        pod.Trouble = trouble;
+        pod.ProblemText = trouble;
         pod.Delay = random.Next(4);
         Elect();
     }
@@ -319,7 +319,7 @@ public sealed class SimulatedCluster(Random random)
         if (pod.Start == PodStart.Survive && _config.RemoveAll(entry => entry.Id != volume!.Store!.MemberId) > 0)
             volume!.Store!.ConfigVersion = ++_configVersion;
         pod.UpSince = Now;
-        pod.Trouble = "";
+        pod.ProblemText = "";
         volume!.Capacity = volume.Requested;
         if (HasQuorum)
             Replace(volume.Store!.MemberId, entry => entry with { HasStarted = true });

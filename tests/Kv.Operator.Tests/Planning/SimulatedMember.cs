@@ -80,7 +80,7 @@ public sealed class SimulatedPod(string member, string uid, string template, Dat
 
     public int Crashes { get; set; }
 
-    public string Trouble { get; set; } = "";
+    public string ProblemText { get; set; } = "";
 
     public ObservedPod Look() => new(member, uid, "1")
     {
@@ -92,7 +92,7 @@ public sealed class SimulatedPod(string member, string uid, string template, Dat
         IsOpenToClients = IsOpen,
         Recovery = Recovery,
         Crashes = Crashes,
-        Trouble = Crashes > 0 && UpSince is null ? PodProblem.Crashing : PodProblem.None,
-        ProblemText = Trouble,
+        Problem = Crashes > 0 && UpSince is null ? PodProblem.Crashing : PodProblem.None,
+        ProblemText = ProblemText,
     };
 }

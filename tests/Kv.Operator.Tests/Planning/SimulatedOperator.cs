@@ -41,9 +41,9 @@ public sealed class SimulatedOperator(SimulatedCluster world, Random random)
         {
             world.Execute(action);
         }
-        catch (UnsafeActionException unsafeAction)
+        catch (UnsafeActionException exception)
         {
-            Assert.Fail($"{unsafeAction.Message}\n{History}");
+            Assert.Fail($"{exception.Message}\n{History}");
         }
 
         if (!Dies())

@@ -15,7 +15,7 @@ public sealed class NextCommandTests
     {
         string[] reasons =
         [
-            .. Enum.GetNames<Obstacle>(),
+            .. Enum.GetNames<BlockReason>(),
             .. Enum.GetValues<PodProblem>().Where(each => each != PodProblem.None).Select(each => $"Pod{each}"),
             "MemberDown", "MemberReplacing", "AdoptionDelayed",
         ];

@@ -77,7 +77,7 @@ internal sealed class AgedKeys(ScenarioCluster cluster)
             var request = new CompactionRequest { Revision = revision, Physical = true };
             await AskAsync(client => client.CompactAsync(request, deadline: Deadline));
         }
-        catch (RpcException refused) when (refused.StatusCode == StatusCode.OutOfRange)
+        catch (RpcException exception) when (exception.StatusCode == StatusCode.OutOfRange)
         {
             // An attempt whose response was lost has compacted already.
         }

@@ -4,7 +4,6 @@ using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
-using Kv.Operator.Backups.Schedules;
 using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Tests.Backups;
 using Kv.Operator.Tests.Programs;

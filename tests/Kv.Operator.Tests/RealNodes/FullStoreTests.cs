@@ -43,7 +43,7 @@ public sealed class FullStoreTests : RealNodeTest
             await AskAsync(cluster, invoker => new KV.KVClient(invoker).PutAsync(put, deadline: Deadline));
             return true;
         }
-        catch (RpcException refused) when (refused.StatusCode == StatusCode.ResourceExhausted)
+        catch (RpcException exception) when (exception.StatusCode == StatusCode.ResourceExhausted)
         {
             return false;
         }

@@ -81,10 +81,10 @@ internal sealed class LoyalClient(CallInvoker invoker, Metadata token) : IAsyncD
             {
                 await work();
             }
-            catch (RpcException failure)
+            catch (RpcException exception)
             {
-                if (Logins.IsRefused(failure))
-                    _denials.Enqueue(failure.Status.Detail);
+                if (Logins.IsRefused(exception))
+                    _denials.Enqueue(exception.Status.Detail);
             }
         }
     }

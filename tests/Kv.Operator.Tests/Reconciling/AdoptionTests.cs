@@ -168,7 +168,7 @@ public sealed class AdoptionTests
             await harness.StepAsync();
 
         V1Condition degraded = harness.Cluster!.Status.Conditions!.Single(each => each.Type == "Degraded");
-        Assert.Equal(("True", nameof(Obstacle.EtcdUntrusted)), (degraded.Status, degraded.Reason));
+        Assert.Equal(("True", nameof(BlockReason.EtcdUntrusted)), (degraded.Status, degraded.Reason));
         Assert.Contains(reported, degraded.Message, StringComparison.Ordinal);
         Assert.Null(harness.Cluster.Status.ClusterId);
         Assert.Empty(harness.Api.All<V1Pod>());

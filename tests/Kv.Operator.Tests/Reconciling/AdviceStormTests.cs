@@ -90,9 +90,9 @@ public sealed class AdviceStormTests
             {
                 await world.StepAsync();
             }
-            catch (UnsafeActionException fault)
+            catch (UnsafeActionException exception)
             {
-                Assert.Fail($"{fault.Message}\n{Tell(world)}");
+                Assert.Fail($"{exception.Message}\n{Tell(world)}");
             }
         }
     }

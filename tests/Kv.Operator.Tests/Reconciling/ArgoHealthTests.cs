@@ -44,7 +44,7 @@ public sealed class ArgoHealthTests
         harness.Change(cluster => cluster.Spec.Hibernated = null);
         await harness.SettleAsync();
         foreach (V1Pod pod in harness.Api.All<V1Pod>())
-            harness.Kubelet.Troubles[pod.Name()] = PodProblem.Crashing;
+            harness.Kubelet.Problems[pod.Name()] = PodProblem.Crashing;
         await harness.StepUntilAsync(() => harness.Cluster!.Status.Phase == "Unavailable");
         Assert.StartsWith("Degraded: ", await HealthAsync(), StringComparison.Ordinal);
     }

@@ -6,7 +6,6 @@ using Kv.Operator.Backups.Archives;
 using Kv.Operator.Backups.Destinations;
 using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Clusters.Configuration;
-using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Observing.Readers;
 using Kv.Operator.Resources.MemberPods;
 using static System.StringComparison;

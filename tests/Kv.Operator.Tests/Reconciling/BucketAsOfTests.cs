@@ -46,7 +46,7 @@ public sealed class BucketAsOfTests
     {
         using var world = new Harness();
         new SnapshotHarness(world).AddSecret();
-        world.Kubelet.Troubles["demo-0"] = PodProblem.InitFailing;
+        world.Kubelet.Problems["demo-0"] = PodProblem.InitFailing;
         var source = new SnapshotSource { Archive = new() { Destination = SnapshotHarness.ToS3() } };
         world.Apply(new KvClusterSpec { Storage = { Size = "1Gi" }, Bootstrap = new() { FromSnapshot = source } });
         IList<string> Arguments() => world.Api.All<V1Pod>().Single().Spec.InitContainers[0].Args;

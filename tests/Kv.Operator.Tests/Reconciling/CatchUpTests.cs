@@ -132,7 +132,7 @@ public sealed class CatchUpTests : IDisposable
 
         await SkipAsync(minutes: 20);
 
-        Assert.DoesNotContain(_world.Reasons, each => each.Reason == nameof(Obstacle.RolloutStalled));
+        Assert.DoesNotContain(_world.Reasons, each => each.Reason == nameof(BlockReason.RolloutStalled));
 
         string? Rolled() => _world.Api.All<V1Pod>().FirstOrDefault(pod => pod.Spec.PriorityClassName == "a")?.Name();
     }

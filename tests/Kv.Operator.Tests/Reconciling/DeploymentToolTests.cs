@@ -14,7 +14,7 @@ public sealed class DeploymentToolTests : IDisposable
     public async Task A_paused_cluster_is_not_waited_for_even_if_a_member_is_down()
     {
         await _harness.SettleAsync();
-        _harness.Kubelet.Troubles["demo-1"] = PodProblem.Crashing;
+        _harness.Kubelet.Problems["demo-1"] = PodProblem.Crashing;
         _harness.Change(cluster => cluster.Spec.Paused = true);
         await _harness.StepUntilAsync(() => Find("Paused")?.Status == "True" && Find("Degraded")?.Status == "True");
 
@@ -40,7 +40,7 @@ public sealed class DeploymentToolTests : IDisposable
     [InlineData("demo/other.db", true)]
     public async Task A_failing_restore_gets_a_new_pod_only_if_its_source_has_changed(string path, bool isReplaced)
     {
-        _harness.Kubelet.Troubles["demo-0"] = PodProblem.InitFailing;
+        _harness.Kubelet.Problems["demo-0"] = PodProblem.InitFailing;
         Disasters.AddSnapshot(_harness);
         _harness.Change(cluster => cluster.Spec.Bootstrap = Disasters.Begin("daily"));
         await _harness.StepUntilAsync(() => Find("Ready")?.Reason == "RestoreFailed");

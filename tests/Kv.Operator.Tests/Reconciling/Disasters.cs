@@ -12,7 +12,7 @@ internal static class Disasters
     public static void LoseQuorum(Harness harness)
     {
         harness.Api.MarkDeleted<V1PersistentVolumeClaim>("data-demo-1");
-        harness.Kubelet.Troubles["demo-2"] = PodProblem.Crashing;
+        harness.Kubelet.Problems["demo-2"] = PodProblem.Crashing;
         foreach (string member in new[] { "demo-1", "demo-2" })
             harness.Api.MarkDeleted<V1Pod>(member);
         harness.Kubelet.Tick();

@@ -60,7 +60,7 @@ public sealed class EventReasonTests
         IEnumerable<ClusterAction> actions = typeof(ClusterAction).GetNestedTypes()
             .Where(type => type != typeof(ClusterAction.Blocked))
             .Select(type => (ClusterAction)RuntimeHelpers.GetUninitializedObject(type))
-            .Concat(Enum.GetValues<Obstacle>().Select(obstacle => new ClusterAction.Blocked(obstacle, "")));
+            .Concat(Enum.GetValues<BlockReason>().Select(obstacle => new ClusterAction.Blocked(obstacle, "")));
 
         Assert.Equal(Published.Split(' ', '\n'), actions.Select(EventReasons.Of).Order(StringComparer.Ordinal));
     }

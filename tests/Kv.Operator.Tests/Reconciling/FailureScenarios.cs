@@ -95,14 +95,14 @@ internal static class FailureScenarios
         ("a snapshot that is damaged", () => BeginningAsync(harness =>
         {
             Disasters.AddSnapshot(harness);
-            harness.Kubelet.Troubles["demo-0"] = PodProblem.InitFailing;
+            harness.Kubelet.Problems["demo-0"] = PodProblem.InitFailing;
         })),
         ("a damaged snapshot, and a pause", async () =>
         {
             Harness harness = await BeginningAsync(harness =>
             {
                 Disasters.AddSnapshot(harness);
-                harness.Kubelet.Troubles["demo-0"] = PodProblem.InitFailing;
+                harness.Kubelet.Problems["demo-0"] = PodProblem.InitFailing;
             });
             harness.Change(cluster => cluster.Spec.Paused = true);
             await harness.StepAsync();
@@ -114,7 +114,7 @@ internal static class FailureScenarios
         {
             Disasters.LoseQuorum(harness);
             Disasters.Ask(harness, "survivor=demo-0");
-            harness.Kubelet.Troubles["demo-0"] = PodProblem.InitFailing;
+            harness.Kubelet.Problems["demo-0"] = PodProblem.InitFailing;
         })),
         ("a recovery that is withdrawn", WithdrawnAsync),
         ("a version too far", () => AfterAsync(3, Awhile, harness =>
@@ -176,11 +176,11 @@ internal static class FailureScenarios
             return harness;
         }),
         ("a pause", () => AfterAsync(1, 3, harness => harness.Change(cluster => cluster.Spec.Paused = true))),
-        ("a pod without a node", () => TroubledAsync(PodProblem.Unschedulable)),
-        ("a pod without its image", () => TroubledAsync(PodProblem.ImageMissing)),
-        ("a pod that ends", () => TroubledAsync(PodProblem.Crashing)),
-        ("a pod without memory", () => TroubledAsync(PodProblem.OutOfMemory)),
-        ("a pod that does not start", () => TroubledAsync(PodProblem.NotStarting, Awhile * 2)),
+        ("a pod without a node", () => WithProblemAsync(PodProblem.Unschedulable)),
+        ("a pod without its image", () => WithProblemAsync(PodProblem.ImageMissing)),
+        ("a pod that ends", () => WithProblemAsync(PodProblem.Crashing)),
+        ("a pod without memory", () => WithProblemAsync(PodProblem.OutOfMemory)),
+        ("a pod that does not start", () => WithProblemAsync(PodProblem.NotStarting, Awhile * 2)),
         ("one node", () => MoveTests.PlacedAsync("a1", "a1", "a1")),
         ("one zone", () => MoveTests.PlacedAsync("a1", "a2", "a3")),
         ("two zones", () => MoveTests.PlacedAsync("a1", "a2", "b1")),
@@ -235,10 +235,10 @@ internal static class FailureScenarios
         return harness;
     }
 
-    private static Task<Harness> TroubledAsync(PodProblem problem, int steps = Awhile) =>
+    private static Task<Harness> WithProblemAsync(PodProblem problem, int steps = Awhile) =>
         AfterAsync(3, steps, harness =>
         {
-            harness.Kubelet.Troubles["demo-1"] = problem;
+            harness.Kubelet.Problems["demo-1"] = problem;
             harness.Api.MarkDeleted<V1Pod>("demo-1");
         });
 

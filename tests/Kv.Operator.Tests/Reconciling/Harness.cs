@@ -10,7 +10,6 @@ using Kv.Operator.Clusters.Deletion;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Observing.Readers;
 using Kv.Operator.Clusters.Recording;
-using Kv.Operator.Clusters.Status;
 using Kv.Operator.Members;
 using Kv.Operator.Resources.MemberPods;
 using Kv.Testing;
@@ -197,15 +196,15 @@ public sealed class Harness : IDisposable
                 await Auth.PassAsync(reconciler, new Listener(Events));
             return again;
         }
-        catch (OperatorDiedException death)
+        catch (OperatorDiedException exception)
         {
-            Failures.Add(death.Message);
+            Failures.Add(exception.Message);
             Deaths++;
         }
-        catch (Exception refused) when (
-            refused is KubernetesException or MemberCallException or HttpRequestException or TimeoutException)
+        catch (Exception exception) when (
+            exception is KubernetesException or MemberCallException or HttpRequestException or TimeoutException)
         {
-            Failures.Add(refused.Message); // the work queue would retry
+            Failures.Add(exception.Message); // the work queue would retry
         }
 
         return TimeSpan.Zero;

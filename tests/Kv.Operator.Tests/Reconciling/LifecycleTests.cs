@@ -2,7 +2,6 @@ using System.Text.RegularExpressions;
 using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
-using Kv.Operator.Backups.Schedules;
 using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Clusters.Model;
 using Kv.Testing;
@@ -185,11 +184,11 @@ public sealed class LifecycleTests : IDisposable
                 await HoldAsync(member);
                 break;
             default:
-                _world.Kubelet.Troubles[member] = PodProblem.OutOfMemory;
+                _world.Kubelet.Problems[member] = PodProblem.OutOfMemory;
                 DateTimeOffset end = _world.Clock.GetUtcNow().AddMinutes(1);
                 await UntilAsync(() => _world.Clock.GetUtcNow() > end);
                 Assert.True(_world.Members.IsVoter(member));
-                _world.Kubelet.Troubles.Clear();
+                _world.Kubelet.Problems.Clear();
                 break;
         }
     }
@@ -197,7 +196,7 @@ public sealed class LifecycleTests : IDisposable
     /// <summary>Keeps a new pod from starting for longer than every timeout.</summary>
     private async Task HoldAsync(string member)
     {
-        _world.Kubelet.Troubles[member] = PodProblem.NotStarting;
+        _world.Kubelet.Problems[member] = PodProblem.NotStarting;
         _world.Api.MarkDeleted<V1Pod>(member);
         for (int step = 0; step < 12; step++)
         {
@@ -206,7 +205,7 @@ public sealed class LifecycleTests : IDisposable
         }
 
         Assert.True(_world.Members.IsVoter(member), _world.Tell());
-        _world.Kubelet.Troubles.Clear();
+        _world.Kubelet.Problems.Clear();
     }
 
     private void Install()

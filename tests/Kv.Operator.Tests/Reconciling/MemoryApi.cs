@@ -294,9 +294,9 @@ public sealed class MemoryApi(CallFaultInjector faults, TimeProvider clock) : IK
         {
             return Task.FromResult(answer());
         }
-        catch (Exception refused) when (refused is not UnsafeActionException)
+        catch (Exception exception) when (exception is not UnsafeActionException)
         {
-            return Task.FromException<T>(refused);
+            return Task.FromException<T>(exception);
         }
     }
 }

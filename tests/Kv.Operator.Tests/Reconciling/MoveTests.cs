@@ -80,7 +80,7 @@ public sealed class MoveTests
         using Harness harness = await PlacedAsync("a1", "a1", "b1");
         AddNode(harness, "c1");
         if (isFull)
-            harness.Kubelet.Troubles["demo-3"] = PodProblem.Unschedulable;
+            harness.Kubelet.Problems["demo-3"] = PodProblem.Unschedulable;
         else
             harness.Kubelet.Placements["demo-3"] = "b1";
 

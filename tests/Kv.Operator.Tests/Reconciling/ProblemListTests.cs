@@ -17,8 +17,8 @@ public sealed class ProblemListTests
         world.Change(cluster => cluster.Spec.Resources = Mistakes.Memory("64Mi", "1Gi"));
         await world.SettleAsync();
 
-        world.Kubelet.Troubles["demo-1"] = PodProblem.Unschedulable;
-        world.Kubelet.Troubles["demo-2"] = PodProblem.ImageMissing;
+        world.Kubelet.Problems["demo-1"] = PodProblem.Unschedulable;
+        world.Kubelet.Problems["demo-2"] = PodProblem.ImageMissing;
         world.Members.Limits.MemoryBytes = 2L << 30;
         await world.RunAsync(minutes: 1);
 
@@ -26,7 +26,7 @@ public sealed class ProblemListTests
         Assert.Equal("StoreFull", reasons[0]);
         Assert.Equal(["PodImageMissing", "PodUnschedulable", "StoreFull"], reasons.Order());
 
-        world.Kubelet.Troubles.Clear();
+        world.Kubelet.Problems.Clear();
         world.Members.Limits.MemoryBytes = 0;
         await world.SettleAsync();
         Assert.Null(world.Cluster!.Status.Problems);

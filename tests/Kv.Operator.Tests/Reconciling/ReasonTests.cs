@@ -49,7 +49,7 @@ public sealed partial class ReasonTests
         HashSet<string> reported =
             [.. (await Worlds.Value).SelectMany(world => world.Events).Select(line => line.Split(' ')[1])];
 
-        Assert.DoesNotContain(actions.Concat(Enum.GetNames<Obstacle>()), each => !reported.Contains(each));
+        Assert.DoesNotContain(actions.Concat(Enum.GetNames<BlockReason>()), each => !reported.Contains(each));
     }
 
     [Fact]
@@ -99,10 +99,10 @@ public sealed partial class ReasonTests
         yield return ("Ready", "AllAsWanted");
         foreach (string reason in Rows("Stalled"))
             yield return ("Stalled", reason);
-        foreach (string obstacle in Enum.GetNames<Obstacle>())
+        foreach (string obstacle in Enum.GetNames<BlockReason>())
         {
             yield return ("Progressing", obstacle);
-            if (obstacle != nameof(Obstacle.InvalidSpec))
+            if (obstacle != nameof(BlockReason.InvalidSpec))
                 yield return ("Degraded", obstacle);
         }
     }

@@ -165,14 +165,14 @@ public sealed class ReconcilerTests
     {
         using var harness = new Harness();
         await harness.SettleAsync();
-        harness.Kubelet.Troubles["demo-1"] = PodProblem.ImageMissing;
+        harness.Kubelet.Problems["demo-1"] = PodProblem.ImageMissing;
         harness.Api.MarkDeleted<V1PersistentVolumeClaim>("data-demo-2");
         harness.Change(cluster => cluster.Spec.Replicas = 2);
         for (int step = 0; step < 40; step++)
             await harness.StepAsync();
         Assert.True(harness.Members.IsVoter("demo-1"));
 
-        harness.Kubelet.Troubles.Clear();
+        harness.Kubelet.Problems.Clear();
         await harness.SettleAsync();
 
         Assert.Equal(2, harness.Members.VoterCount);

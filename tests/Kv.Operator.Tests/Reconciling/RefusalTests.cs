@@ -47,7 +47,7 @@ public sealed class RefusalTests
     {
         using var harness = new Harness();
         await harness.SettleAsync();
-        harness.Kubelet.Troubles["demo-1"] = PodProblem.OutOfMemory;
+        harness.Kubelet.Problems["demo-1"] = PodProblem.OutOfMemory;
         harness.Api.MarkDeleted<V1Pod>("demo-1");
         await harness.StepUntilAsync(() => harness.Api.All<V1Pod>().Count == 3 && !harness.Members.IsUp("demo-1"));
         harness.Api.Forbids = entity => entity is V1Pod ? "denied by a policy" : null;

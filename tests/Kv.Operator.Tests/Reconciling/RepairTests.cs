@@ -199,7 +199,7 @@ public sealed class RepairTests
     public async Task A_learner_that_never_started_loses_only_its_empty_volume_and_only_after_its_removal()
     {
         using var harness = new Harness();
-        harness.Kubelet.Troubles["demo-2"] = PodProblem.ImageMissing;
+        harness.Kubelet.Problems["demo-2"] = PodProblem.ImageMissing;
         await harness.RunAsync(minutes: 29);
         Assert.Null(harness.ClaimOf("demo-2")!.GetAnnotation(Names.InitializedFor));
         Assert.False(harness.Members.IsVoter("demo-2"));

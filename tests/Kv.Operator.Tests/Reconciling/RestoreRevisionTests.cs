@@ -172,7 +172,7 @@ public sealed class RestoreRevisionTests : IDisposable
     private Task StopAsync(params string[] members)
     {
         foreach (string member in members)
-            _world.Kubelet.Troubles[member] = PodProblem.NotStarting;
+            _world.Kubelet.Problems[member] = PodProblem.NotStarting;
         return _world.RunAsync(minutes: 2);
     }
 }

@@ -251,12 +251,12 @@ public sealed class RestoreStormTests
         private void StopMembers()
         {
             foreach (KvMemberStatus line in (Cluster.Status.Members ?? []).TakeLast(2))
-                _world.Kubelet.Troubles[line.Name] = PodProblem.NotStarting;
+                _world.Kubelet.Problems[line.Name] = PodProblem.NotStarting;
         }
 
         private void Mend()
         {
-            _world.Kubelet.Troubles.Clear();
+            _world.Kubelet.Problems.Clear();
             (_world.Restores.Failure, _world.Api.Forbids) = (null, _ => null);
         }
 

@@ -162,7 +162,7 @@ public sealed class RestoreTests
         using Harness world = await StartAsync();
         string? id = world.Cluster!.Status.ClusterId;
         await PlanAsync(world);
-        world.Kubelet.Troubles["demo-3"] = PodProblem.Crashing;
+        world.Kubelet.Problems["demo-3"] = PodProblem.Crashing;
         world.Restores.Confirm("one");
         await world.StepUntilAsync(() => world.Cluster.Status.Recovery?.Step == step.ToString());
         await world.StepAsync();
@@ -220,7 +220,7 @@ public sealed class RestoreTests
         world.Restores.Ask("one", new RestoreOrigin { Survivor = new() });
         await world.Restores.UntilAsync("one", AwaitingConfirmation);
         Assert.Contains("rebuilt from demo-1", world.Restores["one"].Status.Message, Ordinal);
-        world.Kubelet.Troubles.Clear();
+        world.Kubelet.Problems.Clear();
         await world.StepUntilAsync(() => world.Cluster!.Status.QuorumLostSince is null);
         world.Restores.Confirm("one");
         await StopAsync(world, "demo-2", "demo-3", "demo-4");
@@ -373,7 +373,7 @@ public sealed class RestoreTests
     private static Task StopAsync(Harness world, params string[] members)
     {
         foreach (string member in members)
-            world.Kubelet.Troubles[member] = PodProblem.NotStarting;
+            world.Kubelet.Problems[member] = PodProblem.NotStarting;
         return world.RunAsync(minutes: 2);
     }
 

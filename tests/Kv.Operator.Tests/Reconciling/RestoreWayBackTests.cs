@@ -118,7 +118,7 @@ public sealed class RestoreWayBackTests
         world.Change(cluster => cluster.Spec.Image = "kv-node:3.7.2");
         await world.StepUntilAsync(() => world.Cluster!.Status.MembersBeforeRoll is not null);
         foreach (string lost in Old[1..])
-            world.Kubelet.Troubles[lost] = PodProblem.NotStarting;
+            world.Kubelet.Problems[lost] = PodProblem.NotStarting;
         await world.RunAsync(minutes: 3);
 
         world.Restores.Confirms = true;
@@ -157,9 +157,9 @@ public sealed class RestoreWayBackTests
         Disasters.Ask(world, "survivor=demo-0");
         await world.StepUntilAsync(() => world.Cluster!.Status.LastRecovery is not null);
 
-        Array.ForEach(Old, member => world.Kubelet.Troubles[member] = PodProblem.NotStarting);
+        Array.ForEach(Old, member => world.Kubelet.Problems[member] = PodProblem.NotStarting);
         await world.RunAsync(minutes: 2);
-        world.Kubelet.Troubles.Clear();
+        world.Kubelet.Problems.Clear();
         await world.RunAsync(minutes: 3);
 
         Assert.Equal(0, world.Members.Discards);
@@ -217,7 +217,7 @@ public sealed class RestoreWayBackTests
         Harness world = await StartAsync();
         world.Restores.Ask("one", SimulatedRestores.Daily);
         await world.Restores.UntilAsync("one", AwaitingConfirmation);
-        world.Kubelet.Troubles["demo-3"] = PodProblem.Crashing;
+        world.Kubelet.Problems["demo-3"] = PodProblem.Crashing;
         world.Restores.Confirm("one");
         await world.RunAsync(minutes: 3);
         return world;

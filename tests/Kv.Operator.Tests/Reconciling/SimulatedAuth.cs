@@ -7,7 +7,6 @@ using Kv.Operator.Api;
 using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Clusters;
 using Kv.Operator.Clusters.Configuration;
-using Kv.Operator.Clusters.Status;
 using Kv.Operator.Members;
 using Metadata = Grpc.Core.Metadata;
 
@@ -72,9 +71,9 @@ internal sealed class SimulatedAuth : CallInvoker, IMemberCalls
         {
             return await send(this, default);
         }
-        catch (RpcException refused)
+        catch (RpcException exception)
         {
-            throw new MemberCallException($"{member.Member} could not {what}: {refused.Status.Detail}");
+            throw new MemberCallException($"{member.Member} could not {what}: {exception.Status.Detail}");
         }
     }
 

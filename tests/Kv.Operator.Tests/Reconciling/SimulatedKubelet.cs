@@ -27,7 +27,7 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
     public SimulatedNodes? Nodes { get; set; }
 
     /// <summary>Members whose pods do not run, and why.</summary>
-    public Dictionary<string, PodProblem> Troubles { get; } = [];
+    public Dictionary<string, PodProblem> Problems { get; } = [];
 
     /// <summary>The nodes on which members run, whatever their pods ask for.</summary>
     public Dictionary<string, string> Placements { get; } = [];
@@ -153,7 +153,7 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
         string image = pod.Spec.Containers![0].Image!;
         PodProblem problem = BadImages.Contains(image) ? PodProblem.ImageMissing
             : Nodes?.IsBooting(pod.Spec.NodeName) == true ? PodProblem.Crashing
-            : Troubles.GetValueOrDefault(pod.Name(), ProblemOf(pod.Spec));
+            : Problems.GetValueOrDefault(pod.Name(), ProblemOf(pod.Spec));
         if (problem == PodProblem.None && !_started.Contains(pod.Uid()))
             problem = FindVanished(pod);
         if (claim.Status.Capacity?["storage"].ToInt64() < RoomNeeded.GetValueOrDefault(pod.Name()))

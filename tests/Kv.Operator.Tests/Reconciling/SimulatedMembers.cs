@@ -254,9 +254,9 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
         {
             return Task.FromResult<MemberReport?>(null);
         }
-        catch (OperatorDiedException death)
+        catch (OperatorDiedException exception)
         {
-            return Task.FromException<MemberReport?>(death);
+            return Task.FromException<MemberReport?>(exception);
         }
     }
 
@@ -271,9 +271,9 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
                 : Task.FromException<MemberReport>(
                     new MemberCallException(EtcdFault ?? "refused") { IsUntrusted = EtcdFault == "certificate" });
         }
-        catch (Exception refused) when (refused is MemberCallException or OperatorDiedException)
+        catch (Exception exception) when (exception is MemberCallException or OperatorDiedException)
         {
-            return Task.FromException<MemberReport>(refused);
+            return Task.FromException<MemberReport>(exception);
         }
     }
 
@@ -462,9 +462,9 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
             });
             return Task.CompletedTask;
         }
-        catch (Exception refused) when (refused is MemberCallException or OperatorDiedException)
+        catch (Exception exception) when (exception is MemberCallException or OperatorDiedException)
         {
-            return Task.FromException(refused);
+            return Task.FromException(exception);
         }
     }
 

@@ -219,7 +219,7 @@ internal sealed class SnapshotHarness : IDisposable
             Deaths++;
             (_snapshots, _schedules) = Reconcilers();
         }
-        catch (Exception refused) when (refused is KubernetesException or HttpRequestException or TimeoutException)
+        catch (Exception exception) when (exception is KubernetesException or HttpRequestException or TimeoutException)
         {
             // The work queue would retry.
         }

@@ -17,7 +17,7 @@ public sealed class SourceStopTests
     {
         using SitePair pair = await SitePair.StartAsync(replicas: 3);
         pair.Standby.Change(cluster => cluster.Spec.Standby!.LeaseWaitSeconds = 90);
-        pair.Standby.Kubelet.Troubles["demo-1"] = PodProblem.Unschedulable;
+        pair.Standby.Kubelet.Problems["demo-1"] = PodProblem.Unschedulable;
         await pair.AskAsync(PromotionMode.Switchover);
         pair.Seal();
         await pair.UntilAsync(() => pair.IsPromoted);

@@ -20,7 +20,7 @@ public sealed class SpecCorrectionTests
         harness.Kubelet.RoomNeeded["demo-0"] = Room;
         Disasters.AddSnapshot(harness);
         harness.Change(cluster => cluster.Spec.Bootstrap = Disasters.Begin("daily"));
-        await harness.StepUntilAsync(() => IsBlocked(harness, Obstacle.RestoreFailed));
+        await harness.StepUntilAsync(() => IsBlocked(harness, BlockReason.RestoreFailed));
 
         harness.Change(cluster => cluster.Spec.Storage.Size = "5Gi");
 
@@ -37,7 +37,7 @@ public sealed class SpecCorrectionTests
         harness.Kubelet.GrowsOnMountOnly = growsOnMountOnly;
         harness.Kubelet.RoomNeeded["demo-0"] = Room;
         Disasters.Ask(harness, "survivor=demo-0");
-        await harness.StepUntilAsync(() => IsBlocked(harness, Obstacle.RecoveryFailed));
+        await harness.StepUntilAsync(() => IsBlocked(harness, BlockReason.RecoveryFailed));
 
         harness.Change(cluster => cluster.Spec.Storage.Size = "5Gi");
 
@@ -55,7 +55,7 @@ public sealed class SpecCorrectionTests
         harness.Kubelet.GrowsOnMountOnly = growsOnMountOnly;
         foreach (V1Pod pod in harness.Api.All<V1Pod>())
             harness.Kubelet.RoomNeeded[pod.Name()] = Room;
-        await harness.StepUntilAsync(() => IsBlocked(harness, Obstacle.QuorumLost));
+        await harness.StepUntilAsync(() => IsBlocked(harness, BlockReason.QuorumLost));
 
         harness.Change(cluster => cluster.Spec.Storage.Size = "5Gi");
         await harness.SettleAsync();
@@ -81,7 +81,7 @@ public sealed class SpecCorrectionTests
         });
         Disasters.AddSnapshot(harness);
         harness.Change(cluster => cluster.Spec.Bootstrap = Disasters.Begin("daily"));
-        await harness.StepUntilAsync(() => IsBlocked(harness, Obstacle.RestoreFailed));
+        await harness.StepUntilAsync(() => IsBlocked(harness, BlockReason.RestoreFailed));
 
         harness.Change(cluster => cluster.Spec.Storage.Size = "5Gi");
 
@@ -125,7 +125,7 @@ public sealed class SpecCorrectionTests
 
         Assert.True(harness.Clock.GetUtcNow() - start < TimeSpan.FromMinutes(2));
         string reported = Assert.Single(harness.Events, each =>
-            each.StartsWith($"Warning {nameof(Obstacle.StoreFull)} ", StringComparison.Ordinal));
+            each.StartsWith($"Warning {nameof(BlockReason.StoreFull)} ", StringComparison.Ordinal));
         Assert.Contains("Compaction failed", reported, StringComparison.Ordinal);
     }
 
@@ -137,6 +137,6 @@ public sealed class SpecCorrectionTests
         return harness;
     }
 
-    private static bool IsBlocked(Harness harness, Obstacle obstacle) => harness.Cluster!.Status.Conditions?
+    private static bool IsBlocked(Harness harness, BlockReason obstacle) => harness.Cluster!.Status.Conditions?
         .Any(each => each is { Type: "Degraded", Status: "True" } && each.Reason == obstacle.ToString()) == true;
 }

@@ -127,7 +127,7 @@ public sealed class StandbyTests
     public async Task A_promotion_that_cannot_start_takes_more_space_and_ends_with_its_volume()
     {
         using SitePair pair = await SitePair.StartAsync();
-        pair.Standby.Kubelet.Troubles["demo-0"] = PodProblem.Unschedulable;
+        pair.Standby.Kubelet.Problems["demo-0"] = PodProblem.Unschedulable;
         await pair.AskAsync(PromotionMode.Forced);
         await pair.UntilAsync(() => pair.Standby.Cluster!.Status.Recovery?.Step == "Seeding");
 

@@ -94,12 +94,12 @@ public sealed class StorageChangeTests
     {
         using var harness = new Harness(1);
         harness.Change(cluster => cluster.Spec.Storage.StorageClassName = wrong);
-        harness.Kubelet.Troubles["demo-0"] = PodProblem.Unschedulable;
+        harness.Kubelet.Problems["demo-0"] = PodProblem.Unschedulable;
         await harness.RunAsync(minutes: 2);
 
         harness.Change(cluster => cluster.Spec.Storage.StorageClassName = right);
         await harness.RunAsync(minutes: 2);
-        harness.Kubelet.Troubles.Clear();
+        harness.Kubelet.Problems.Clear();
         await harness.SettleAsync();
 
         Assert.Equal(right, harness.ClaimOf("demo-0")!.Spec.StorageClassName);
@@ -113,7 +113,7 @@ public sealed class StorageChangeTests
         var source = new EtcdSource { Endpoints = ["http://etcd-0.etcd:2379"], Finalize = true };
         harness.Change(cluster => cluster.Spec.Bootstrap = new BootstrapSpec { FromEtcd = source });
         harness.Change(cluster => cluster.Spec.Storage.StorageClassName = "typo");
-        harness.Kubelet.Troubles["demo-0"] = PodProblem.Unschedulable;
+        harness.Kubelet.Problems["demo-0"] = PodProblem.Unschedulable;
         await harness.RunAsync(minutes: 2);
 
         harness.Change(cluster => cluster.Spec.Storage.StorageClassName = "fast");

@@ -117,7 +117,7 @@ public sealed class StormTests
         bool wasSettled = harness.IsInDesiredState() && harness.Members.Alarms.Count == 0;
         foreach (string member in members.Where(each => harness.Api.All<V1Pod>().Any(pod => pod.Name() == each)))
         {
-            harness.Kubelet.Troubles[member] = PodProblem.NotStarting;
+            harness.Kubelet.Problems[member] = PodProblem.NotStarting;
             harness.Api.MarkDeleted<V1Pod>(member);
         }
 
@@ -131,7 +131,7 @@ public sealed class StormTests
         Assert.All(wasSettled ? members : [], member => Assert.True(
             harness.Members.IsVoter(member) && harness.ClaimOf(member)!.GetLabel(Names.Retained) is null,
             harness.Tell()));
-        harness.Kubelet.Troubles.Clear();
+        harness.Kubelet.Problems.Clear();
         for (int step = 0; step < 3; step++)
             await harness.StepAsync();
     }

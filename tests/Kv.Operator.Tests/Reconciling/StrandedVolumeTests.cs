@@ -37,7 +37,7 @@ public sealed class StrandedVolumeTests
         if (node == "unknown")
             harness.CallFaultInjector.Forbid = call => call.What == "list V1Node";
         harness.Api.Change<V1PersistentVolumeClaim>("data-demo-1", claim => claim.Spec.VolumeName = "disk");
-        harness.Kubelet.Troubles["demo-1"] = PodProblem.Unschedulable;
+        harness.Kubelet.Problems["demo-1"] = PodProblem.Unschedulable;
         harness.Api.MarkDeleted<V1Pod>("demo-1");
 
         for (int step = 0; step < 100; step++)

@@ -26,6 +26,6 @@ public sealed class UnreachableMemberTests
         };
         DateTime now = DateTime.UnixEpoch.AddSeconds(runningSeconds);
 
-        Assert.Equal(isFault, AccessConditions.IsFault(new ConnectionFailure(reason, ""), node, isAdvancing, now));
+        Assert.Equal(isFault, AccessConditions.IsProblem(new ConnectionFailure(reason, ""), node, isAdvancing, now));
     }
 }

@@ -20,7 +20,7 @@ public sealed class UpgradeTests
         string before = ImagesOf(harness);
 
         harness.Change(cluster => cluster.Spec.Image = Next);
-        await harness.StepUntilAsync(() => Reason(harness, "Degraded") == nameof(Obstacle.UpgradeSnapshotFailed));
+        await harness.StepUntilAsync(() => Reason(harness, "Degraded") == nameof(BlockReason.UpgradeSnapshotFailed));
 
         Assert.Equal(before, ImagesOf(harness));
         Assert.Equal("3.7.2", harness.Cluster!.Status.Upgrade!.To);
@@ -44,7 +44,7 @@ public sealed class UpgradeTests
         string before = ImagesOf(harness);
 
         harness.Change(cluster => cluster.Spec.Image = Next);
-        await harness.StepUntilAsync(() => Reason(harness, "Degraded") == nameof(Obstacle.UpgradeSnapshotFailed));
+        await harness.StepUntilAsync(() => Reason(harness, "Degraded") == nameof(BlockReason.UpgradeSnapshotFailed));
         Assert.Contains("the disk is on fire", harness.Cluster!.Status.Message, StringComparison.Ordinal);
         await harness.StepUntilAsync(() => harness.Api.All<V1KvSnapshot>().Count == 2);
         Assert.Equal(before, ImagesOf(harness));
@@ -62,7 +62,7 @@ public sealed class UpgradeTests
         using Harness harness = await SettledAsync();
         harness.Snapshots.DoFail = true;
         harness.Change(cluster => cluster.Spec.Image = Next);
-        await harness.StepUntilAsync(() => Reason(harness, "Degraded") == nameof(Obstacle.UpgradeSnapshotFailed));
+        await harness.StepUntilAsync(() => Reason(harness, "Degraded") == nameof(BlockReason.UpgradeSnapshotFailed));
 
         harness.Change(cluster => cluster.Spec.Upgrade = new UpgradeSpec { SnapshotBefore = false });
         await harness.SettleAsync();
@@ -120,7 +120,7 @@ public sealed class UpgradeTests
         using Harness harness = await SettledAsync();
         harness.Snapshots.Awaited = "There is no claim.";
         harness.Change(cluster => cluster.Spec.Image = Next);
-        await harness.StepUntilAsync(() => Reason(harness, "Degraded") == nameof(Obstacle.UpgradeSnapshotFailed));
+        await harness.StepUntilAsync(() => Reason(harness, "Degraded") == nameof(BlockReason.UpgradeSnapshotFailed));
 
         harness.Change(cluster =>
             cluster.Spec.Snapshots!.Destination.PersistentVolumeClaim!.ClaimName = "right");
@@ -189,7 +189,7 @@ public sealed class UpgradeTests
         using Harness harness = await SettledAsync();
         harness.Snapshots.Awaited = "There is no claim.";
         harness.Change(cluster => cluster.Spec.Image = Next);
-        await harness.StepUntilAsync(() => Reason(harness, "Degraded") == nameof(Obstacle.UpgradeSnapshotFailed));
+        await harness.StepUntilAsync(() => Reason(harness, "Degraded") == nameof(BlockReason.UpgradeSnapshotFailed));
 
         harness.Api.MarkDeleted<V1Pod>("demo-1");
         harness.Change(cluster => cluster.Spec.Replicas = 5);

@@ -17,7 +17,7 @@ public sealed class VolumeSafetyTests
         using var harness = new Harness();
         await harness.SettleAsync();
         harness.CallFaultInjector.Forbid = call => !mayReadEvents && call.What == "list Corev1Event";
-        harness.Kubelet.Troubles["demo-1"] = PodProblem.NotStarting;
+        harness.Kubelet.Problems["demo-1"] = PodProblem.NotStarting;
         harness.Api.MarkDeleted<V1Pod>("demo-1");
         await harness.RunAsync(minutes: 1);
         harness.Api.Add(new Corev1Event
@@ -32,7 +32,7 @@ public sealed class VolumeSafetyTests
 
         Assert.Equal("PodNotStarting", ConditionOf(harness, "Degraded").Reason);
         Assert.EndsWith($"{cause}).", harness.Cluster!.Status.Message, StringComparison.Ordinal);
-        harness.Kubelet.Troubles.Clear();
+        harness.Kubelet.Problems.Clear();
         await harness.SettleAsync();
         Assert.Equal(0, harness.CallFaultInjector.CountOf("remove"));
     }

@@ -72,7 +72,7 @@ public sealed class ResumeTests : IDisposable
     private IEnumerable<string> InFolder(IEnumerable<string> arguments) => arguments.Select(word => word
         .Replace("$(POD_IP)", "127.93.6.1", StringComparison.Ordinal)
         .Replace("/var/lib/kv", _folder["volume"], StringComparison.Ordinal)
-        .Replace(MemberPod.MarkerFile, _folder["marker"], StringComparison.Ordinal));
+        .Replace(MemberPod.HasDataFile, _folder["marker"], StringComparison.Ordinal));
 
     private async Task<(int Code, string Log)> RunAsync(IEnumerable<string> arguments)
     {

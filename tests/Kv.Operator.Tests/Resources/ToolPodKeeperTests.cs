@@ -2,7 +2,6 @@ using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Archives;
 using Kv.Operator.Clusters.Configuration;
-using Kv.Operator.Clusters.Model;
 using Kv.Operator.Resources.ToolPods;
 using Kv.Operator.Sites.Standbys;
 using Kv.Operator.Tests.Reconciling;

@@ -263,7 +263,7 @@ public sealed class ApiServerTests(ApiServerFixture fixture) : IClassFixture<Api
             await fixture.Guest.GetAsync(path);
             return false;
         }
-        catch (ApiFaultException fault) when (fault.Code == 403)
+        catch (ApiFaultException exception) when (exception.Code == 403)
         {
             return true;
         }

@@ -17,7 +17,7 @@ internal static class ServedKind
             await client.GetAsync($"{path}?resourceVersion=0");
             return true;
         }
-        catch (ApiFaultException fault) when (fault.Code is 404 or 429)
+        catch (ApiFaultException exception) when (exception.Code is 404 or 429)
         {
             return false;
         }

@@ -81,7 +81,7 @@ public sealed class SharedApiServer : IAsyncDisposable
             {
                 await Client.CreateAsync(path, definition);
             }
-            catch (ApiFaultException fault) when (fault.Reason == "AlreadyExists")
+            catch (ApiFaultException exception) when (exception.Reason == "AlreadyExists")
             {
                 // Another test has already applied the CRD.
             }

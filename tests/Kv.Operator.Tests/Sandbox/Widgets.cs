@@ -96,7 +96,7 @@ internal static class Widgets
             await client.CreateAsync(
                 "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", YamlReader.Read(Definition)[0]);
         }
-        catch (ApiFaultException fault) when (fault.Code == 409)
+        catch (ApiFaultException exception) when (exception.Code == 409)
         {
             // It already exists.
         }

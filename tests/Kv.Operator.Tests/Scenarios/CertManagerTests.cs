@@ -61,7 +61,7 @@ public sealed class CertManagerTests(ScenarioFixture site)
         await cluster.UntilAsync(
             "miss cert-manager",
             current => Says(current, "Install cert-manager") && current.Status.Conditions!.Any(each =>
-                each is { Type: "Degraded", Status: "True", Reason: nameof(Obstacle.CertManagerMissing) }),
+                each is { Type: "Degraded", Status: "True", Reason: nameof(BlockReason.CertManagerMissing) }),
             Soon);
 
         await site.Kubectl.RunWithAsync(Definition, "apply", "-f", "-");

@@ -44,7 +44,7 @@ public sealed class QuotaScenarios(ScenarioFixture site) : IClassFixture<Scenari
                 .PutAsync(put, cancellationToken: TestContext.Current.CancellationToken);
             return true;
         }
-        catch (RpcException refused) when (refused.StatusCode == StatusCode.ResourceExhausted)
+        catch (RpcException exception) when (exception.StatusCode == StatusCode.ResourceExhausted)
         {
             return false;
         }

@@ -48,9 +48,9 @@ internal sealed class ScenarioClient(
 
             return true;
         }
-        catch (RpcException refusal)
+        catch (RpcException exception)
         {
-            load.Fail(operation, member.Member, refusal.Status);
+            load.Fail(operation, member.Member, exception.Status);
             return false;
         }
     }

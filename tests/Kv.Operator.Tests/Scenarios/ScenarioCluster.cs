@@ -214,8 +214,8 @@ internal sealed class ScenarioCluster : IAsyncDisposable
                 {
                     return await ask(Channels.For(member));
                 }
-                catch (RpcException failure) when (
-                    TimeProvider.System.GetElapsedTime(start) < within && mayPass?.Invoke(failure) != false)
+                catch (RpcException exception) when (
+                    TimeProvider.System.GetElapsedTime(start) < within && mayPass?.Invoke(exception) != false)
                 {
                     // Try the next member.
                 }

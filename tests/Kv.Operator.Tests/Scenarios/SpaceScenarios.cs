@@ -100,7 +100,7 @@ public sealed class SpaceScenarios(ScenarioFixture site, ITestOutputHelper outpu
             written[key] = put.Value;
             return true;
         }
-        catch (RpcException refused) when (refused.StatusCode == StatusCode.ResourceExhausted)
+        catch (RpcException exception) when (exception.StatusCode == StatusCode.ResourceExhausted)
         {
             return false;
         }

@@ -59,7 +59,7 @@ internal sealed class UserClient(ScenarioCluster cluster, V1Secret secret, param
             await call(await LogInAsync());
             return true;
         }
-        catch (RpcException refused) when (Logins.IsRefused(refused))
+        catch (RpcException exception) when (Logins.IsRefused(exception))
         {
             return false;
         }

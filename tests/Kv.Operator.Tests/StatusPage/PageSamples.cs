@@ -297,7 +297,7 @@ internal static class PageSamples
         ],
         Namespaces = ["data", "team-a"],
         DefaultVersion = "3.7.1",
-        Trouble = "[-]informers failed: kvclusters.kvoperator.io has received nothing for 00:20:00",
+        Problem = "[-]informers failed: kvclusters.kvoperator.io has received nothing for 00:20:00",
     };
 
     private static void Operate(V1KvCluster cluster, string type, DateTime since) =>

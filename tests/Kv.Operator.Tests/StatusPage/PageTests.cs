@@ -199,8 +199,8 @@ public sealed partial class PageTests
         var same = PageView.Of(PageSamples.Of(PageSamples.Healthy("demo")));
         var after = PageView.Of(PageSamples.Of(PageSamples.Degraded(PageSamples.Healthy("demo"))));
 
-        Assert.Equal(before.Parts.Select(part => part.Mark), same.Parts.Select(part => part.Mark));
-        Assert.NotEqual(before.Parts[1].Mark, after.Parts[1].Mark);
+        Assert.Equal(before.Parts.Select(part => part.Hash), same.Parts.Select(part => part.Hash));
+        Assert.NotEqual(before.Parts[1].Hash, after.Parts[1].Hash);
     }
 
     private static string Write(PageData data) => PageView.Of(data).Write().ToString();

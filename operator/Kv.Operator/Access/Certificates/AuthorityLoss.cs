@@ -2,13 +2,14 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using k8s.Models;
+using Kv.Operator.Clusters.Model;
 
 namespace Kv.Operator.Access.Certificates;
 
-/// <summary>The report of a CA whose Secret was deleted. Its key is lost, but its certificate remains in the ca.crt of
-/// the other Secrets. So it is replaced by a normal rotation, in which the old CA can sign nothing more.</summary>
-/// <param name="Reason">The reason of the status condition.</param>
-public sealed record AuthorityLoss(string Reason, string Message)
+/// <summary>Replaces and reports a CA whose Secret was deleted. Its key is lost, but its certificate remains in the
+/// ca.crt of the other Secrets. So it is replaced by a normal rotation, in which the old CA can sign nothing more.
+/// </summary>
+public static class AuthorityLoss
 {
     private const string NoticedAt = "kvoperator.io/authority-lost-at";
 
@@ -26,23 +27,24 @@ public sealed record AuthorityLoss(string Reason, string Message)
             : new AuthorityState(new IssuedCertificate(old, Key: "")) { Next = made, StepAt = now };
     }
 
-    internal static void Mark(V1Secret authority, DateTimeOffset now) =>
+    internal static void RecordLoss(V1Secret authority, DateTimeOffset now) =>
         authority.SetAnnotation(NoticedAt, now.ToString("u", CultureInfo.InvariantCulture));
 
     /// <returns>Null unless this CA recently replaced a lost one.</returns>
-    internal static AuthorityLoss? Of(V1Secret authority, AuthorityState state, DateTimeOffset now)
+    internal static Assessment? Of(V1Secret authority, AuthorityState state, DateTimeOffset now)
     {
         string? text = authority.GetAnnotation(NoticedAt);
-        bool isMarked = DateTimeOffset.TryParse(
+        bool isRecorded = DateTimeOffset.TryParse(
             text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset at);
-        if (!isMarked || now - at > ReportedFor)
+        if (!isRecorded || now - at > ReportedFor)
             return null;
 
         string what = $"The Secret {authority.Name()} was missing at {text}, so the operator created a new CA.";
         const string Advice = "Update every copy of the cluster's client Secrets.";
         return state is { Current.CanSign: false } or { Previous.CanSign: false }
-            ? new("OldAuthorityTrusted", $"{what} The old CA is trusted until the rotation ends. {Advice}")
-            : new("OldAuthorityDropped", $"{what} Certificates from an earlier CA no longer work. {Advice}");
+            ? Assessment.True("OldAuthorityTrusted", $"{what} The old CA is trusted until the rotation ends. {Advice}")
+            : Assessment.True(
+                "OldAuthorityDropped", $"{what} Certificates from an earlier CA no longer work. {Advice}");
     }
 
     private static IEnumerable<string> CertificatesIn(string bundle)

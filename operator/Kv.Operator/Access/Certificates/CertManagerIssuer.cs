@@ -24,7 +24,7 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
 
     /// <summary>Creates or updates a Certificate.</summary>
     /// <param name="secret">The name of both the Secret and the Certificate.</param>
-    /// <exception cref="ObstacleException">cert-manager is not installed, or a Certificate with that name has another
+    /// <exception cref="BlockedException">cert-manager is not installed, or a Certificate with that name has another
     /// owner.</exception>
     public async Task AskAsync(
         ClusterLayout layout,
@@ -37,8 +37,8 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
         V1Certificate? there = await client.GetAsync<V1Certificate>(secret, layout.Namespace, cancellationToken);
         if (there is not null && there.GetAnnotation(Names.ClusterUid) != layout.Uid)
         {
-            throw new ObstacleException(
-                Obstacle.ForeignObject,
+            throw new BlockedException(
+                BlockReason.ForeignObject,
                 $"The Certificate {secret} already exists and does not belong to this cluster. " +
                 "Delete it, or give the KvCluster another name.");
         }
@@ -50,10 +50,10 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
         {
             await client.ApplyAsync(Build(layout, secret, name, names, issuer), Names.FieldManager, cancellationToken);
         }
-        catch (KubernetesException unknown) when (unknown.IsNotFound)
+        catch (KubernetesException exception) when (exception.IsNotFound)
         {
-            throw new ObstacleException(
-                Obstacle.CertManagerMissing,
+            throw new BlockedException(
+                BlockReason.CertManagerMissing,
                 "The Certificate CRD is not installed. Install cert-manager, or choose another issuer in spec.tls.");
         }
     }
@@ -108,7 +108,7 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
             V1Certificate? there = await client.GetAsync<V1Certificate>(name, layout.Namespace, cancellationToken);
             return there?.GetAnnotation(Names.ClusterUid) == layout.Uid ? there : null;
         }
-        catch (KubernetesException refused) when (refused.IsForbidden)
+        catch (KubernetesException exception) when (exception.IsForbidden)
         {
             return null; // An operator without these permissions has created no Certificate.
         }
@@ -116,7 +116,7 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
 
     private static bool TakeOver(ClusterLayout layout, V1Secret secret)
     {
-        if (UserSecretGuard.FaultOf(secret) is not null)
+        if (UserSecretGuard.ProblemOf(secret) is not null)
             return false;
         foreach ((string key, string value) in layout.Labels())
             secret.SetLabel(key, value);

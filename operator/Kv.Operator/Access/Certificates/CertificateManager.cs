@@ -200,7 +200,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         return isRequired ? RequireKeys(secret, name) : secret;
     }
 
-    /// <exception cref="ObstacleException">The Secret's contents are unusable for TLS.</exception>
+    /// <exception cref="BlockedException">The Secret's contents are unusable for TLS.</exception>
     private static DateTimeOffset? EndOf(V1Secret? leaf)
     {
         if (leaf is null)
@@ -210,12 +210,12 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         var certificate = new IssuedCertificate(leaf.Text(CertificateKey), leaf.Text(PrivateKey));
         string? empty =
             new[] { CertificateKey, AuthorityKey }.FirstOrDefault(key => !HasCertificate(leaf, key));
-        string? fault = empty is not null
+        string? problem = empty is not null
             ? $"{empty} in the Secret {leaf.Name()} is not a valid certificate."
             : certificate.IsPair
                 ? null
                 : $"{PrivateKey} in the Secret {leaf.Name()} does not match {CertificateKey}.";
-        return fault is null ? certificate.NotAfter : throw new ObstacleException(Obstacle.ForeignObject, fault);
+        return problem is null ? certificate.NotAfter : throw new BlockedException(BlockReason.ForeignObject, problem);
     }
 
     private static bool HasCertificate(V1Secret leaf, string key)
@@ -320,7 +320,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         V1Secret secret = Write(layout, state, asked);
         bool isFirst = layout.TlsState is { Client.Step: IssuerStep.Trusting } or { Peer.Step: IssuerStep.Trusting };
         if (!state.IsSteady || (layout.Cluster.Status?.CertificatesExpireAt is not null && !isFirst))
-            AuthorityLoss.Mark(secret, clock.GetUtcNow());
+            AuthorityLoss.RecordLoss(secret, clock.GetUtcNow());
         return await client.CreateAsync(secret, cancellationToken);
     }
 
@@ -404,22 +404,22 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     private static V1Secret RequireKeys(V1Secret? secret, string name)
     {
         if (secret is null)
-            throw new ObstacleException(Obstacle.ForeignObject, $"The Secret {name} does not exist.");
+            throw new BlockedException(BlockReason.ForeignObject, $"The Secret {name} does not exist.");
         UserSecretGuard.Refuse(secret);
         string[] keys = [CertificateKey, PrivateKey, AuthorityKey];
         string[] missing = [.. keys.Where(key => secret.Text(key).Length == 0)];
         return missing.Length == 0
             ? secret
-            : throw new ObstacleException(
-                Obstacle.ForeignObject, $"The Secret {name} is missing {string.Join(" and ", missing)}.");
+            : throw new BlockedException(
+                BlockReason.ForeignObject, $"The Secret {name} is missing {string.Join(" and ", missing)}.");
     }
 
     internal static void RefuseForeign(V1Secret? secret, ClusterLayout layout)
     {
         if (secret is not null && secret.GetAnnotation(Names.ClusterUid) != layout.Uid)
         {
-            throw new ObstacleException(
-                Obstacle.ForeignObject,
+            throw new BlockedException(
+                BlockReason.ForeignObject,
                 $"The Secret {secret.Name()} already exists and does not belong to this cluster. " +
                 "Delete it, or give the KvCluster another name.");
         }
@@ -434,8 +434,8 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         _ = DateTimeOffset.TryParse(
             secret.Text(StepKey), CultureInfo.InvariantCulture, Utc, out DateTimeOffset step);
         return new AuthorityState(
-            Part("") ?? throw new ObstacleException(
-                Obstacle.ForeignObject, $"The Secret {secret.Name()} is missing {CertificateKey}."))
+            Part("") ?? throw new BlockedException(
+                BlockReason.ForeignObject, $"The Secret {secret.Name()} is missing {CertificateKey}."))
         {
             Next = Part("next-"),
             Previous = Part("previous-"),

@@ -8,7 +8,7 @@ namespace Kv.Operator.Access.Certificates;
 public interface ICertificateManager
 {
     /// <summary>Issues or renews certificates as needed, and returns their state.</summary>
-    /// <exception cref="ObstacleException">A conflicting Secret exists, or a Secret named in the spec is unusable.
+    /// <exception cref="BlockedException">A conflicting Secret exists, or a Secret named in the spec is unusable.
     /// </exception>
     /// <exception cref="CertificatePendingException">An external issuer has not issued a certificate yet.</exception>
     Task<ClusterCertificates> PrepareAsync(ClusterLayout layout, bool mayChange, CancellationToken cancellationToken);
@@ -30,7 +30,7 @@ public sealed record ClusterCertificates(TlsCredentials? Trust, DateTimeOffset? 
         new Dictionary<TlsPort, DateTimeOffset>();
 
     /// <summary>Null unless the CA recently replaced a lost one.</summary>
-    public AuthorityLoss? Loss { get; init; }
+    public Assessment? Loss { get; init; }
 }
 
 /// <summary>A requested certificate has not been issued yet. The message is appended to "Waiting for".</summary>

@@ -31,7 +31,7 @@ public sealed record IssuedCertificate(string Certificate, string Key)
                 using var certificate = X509Certificate2.CreateFromPem(Certificate, Key);
                 return true;
             }
-            catch (Exception wrong) when (wrong is CryptographicException or ArgumentException)
+            catch (Exception exception) when (exception is CryptographicException or ArgumentException)
             {
                 return false;
             }

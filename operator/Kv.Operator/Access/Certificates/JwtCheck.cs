@@ -21,7 +21,7 @@ internal static class JwtCheck
                 ? method
                 : null;
         }
-        catch (Exception fault) when (fault is FormatException or JsonException)
+        catch (Exception exception) when (exception is FormatException or JsonException)
         {
             return null;
         }
@@ -49,7 +49,7 @@ internal static class JwtCheck
                 _ => method == "EdDSA",
             };
         }
-        catch (Exception fault) when (fault is CryptographicException or ArgumentException or FormatException)
+        catch (Exception exception) when (exception is CryptographicException or ArgumentException or FormatException)
         {
             return false;
         }

@@ -46,14 +46,14 @@ internal static class GeneratedLogins
             await CreateAsync(client, layout, OperatorSecret(layout), $"kv-operator{suffix}", cancellationToken);
             await CreateAsync(client, layout, SnapshotSecret(layout), $"kv-snapshot{suffix}", cancellationToken);
         }
-        catch (KubernetesException refused) when (refused.IsForbidden)
+        catch (KubernetesException exception) when (exception.IsForbidden)
         {
             // A quota must not block a cluster that needs no login. If it needs one, the status names the Secret.
         }
     }
 
     /// <returns>The Secret, which may have existed before.</returns>
-    /// <exception cref="ObstacleException">A KvUser's Secret has the name.</exception>
+    /// <exception cref="BlockedException">A KvUser's Secret has the name.</exception>
     public static async Task<V1Secret> CreateAsync(
         IKubernetesClient client, ClusterLayout layout, string name, string user, CancellationToken cancellationToken)
     {

@@ -33,16 +33,16 @@ internal sealed record LoginSecret(string Name)
 
     /// <returns>Null if the Secret is missing or incomplete.</returns>
     public (string User, string Password)? Read(V1Secret? secret) =>
-        FaultOf(secret) is null ? (User ?? Text(secret!, UserKey), Text(secret!, PasswordKey)) : null;
+        ProblemOf(secret) is null ? (User ?? Text(secret!, UserKey), Text(secret!, PasswordKey)) : null;
 
-    public string? FaultOf(V1Secret? secret)
+    public string? ProblemOf(V1Secret? secret)
     {
         string[] keys = User is null ? [UserKey, PasswordKey] : [PasswordKey];
         string wanted = User is null ? $"the keys {UserKey} and {PasswordKey}" : $"the key {PasswordKey}";
         if (secret is null)
             return $"The Secret {Name} does not exist. Create it with {wanted}.";
-        if (UserSecretGuard.FaultOf(secret) is { } fault)
-            return fault;
+        if (UserSecretGuard.ProblemOf(secret) is { } problem)
+            return problem;
         string[] found = [.. (secret.Data?.Keys ?? []).Order(StringComparer.Ordinal)];
         string[] unusable = [.. keys.Where(key => Text(secret, key) == "")];
         if (unusable.Length == 0)

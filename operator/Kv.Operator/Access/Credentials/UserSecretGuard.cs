@@ -10,15 +10,15 @@ namespace Kv.Operator.Access.Credentials;
 internal static class UserSecretGuard
 {
     /// <returns>Null unless the Secret is a KvUser's.</returns>
-    public static string? FaultOf(V1Secret? secret) => secret?.GetAnnotation(Names.User) is { } user
+    public static string? ProblemOf(V1Secret? secret) => secret?.GetAnnotation(Names.User) is { } user
         ? $"The Secret {secret.Name()} belongs to the KvUser {user}, but the cluster needs that name. " +
             "Delete the KvUser, and create it with another spec.secret.name."
         : null;
 
-    /// <exception cref="ObstacleException">The Secret is a KvUser's.</exception>
+    /// <exception cref="BlockedException">The Secret is a KvUser's.</exception>
     public static void Refuse(V1Secret? secret)
     {
-        if (FaultOf(secret) is { } fault)
-            throw new ObstacleException(Obstacle.ForeignObject, fault);
+        if (ProblemOf(secret) is { } problem)
+            throw new BlockedException(BlockReason.ForeignObject, problem);
     }
 }

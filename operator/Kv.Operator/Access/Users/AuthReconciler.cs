@@ -77,13 +77,13 @@ public sealed class AuthReconciler(
             status.Message = null;
             pause = await ApplyAsync(layout, users, status, cancellationToken);
         }
-        catch (Exception problem) when (problem is UserProblemException or MemberCallException or ObstacleException
+        catch (Exception exception) when (exception is UserProblemException or MemberCallException or BlockedException
             or KubernetesException { IsRefusal: true })
         {
-            status.Message = problem.Message;
-            if (problem is not UserProblemException { Reason: UserStatus.Pending } || layout.IsStandby)
+            status.Message = exception.Message;
+            if (exception is not UserProblemException { Reason: UserStatus.Pending } || layout.IsStandby)
                 pause = Heartbeat / 2;
-            await ReportWaitAsync(users, problem.Message, cancellationToken);
+            await ReportWaitAsync(users, exception.Message, cancellationToken);
         }
 
         await SaveAsync(cluster, status, cancellationToken);
@@ -124,7 +124,7 @@ public sealed class AuthReconciler(
         await GeneratedLogins.CreateAsync(client, layout, cancellationToken);
         if (layout.IsStandby)
             return await PrepareStandbyAsync(layout, users, status, cancellationToken);
-        if (clusters.ViewOf(layout.Cluster) is { } view && PromotionRules.IsSealed(view))
+        if (clusters.ViewOf(layout.Cluster) is { } view && PromotionRules.HasPromotionSeal(view))
             return WhileWaiting; // Clients need their passwords as soon as the seal is lifted.
         MemberEndpoint member = clusters.VoterOf(layout.Cluster) ?? throw new UserProblemException(
             UserStatus.Pending, $"No member of the cluster {layout.Name} serves the operator yet.");

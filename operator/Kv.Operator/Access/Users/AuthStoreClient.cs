@@ -51,7 +51,7 @@ internal sealed class AuthStoreClient(IMemberCalls calls, MemberEndpoint member,
                     new() { Name = user, Password = password }, call.WithHeaders([]));
                 return true;
             }
-            catch (RpcException refused) when (Logins.IsWrongPassword(refused))
+            catch (RpcException exception) when (Logins.IsWrongPassword(exception))
             {
                 return false;
             }

@@ -39,7 +39,7 @@ internal static class EtcdUser
         new("UserExists", $"The etcd user {name} {how}. Choose another name.");
 
     /// <summary>The names of the users that the operator has created.</summary>
-    public static IEnumerable<string> MarkedIn(IEnumerable<string> roles) =>
+    public static IEnumerable<string> OwnedIn(IEnumerable<string> roles) =>
         roles.Where(role => role.StartsWith(RolePrefix, StringComparison.Ordinal))
             .Select(role => role[RolePrefix.Length..]);
 

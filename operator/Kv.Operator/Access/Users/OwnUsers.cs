@@ -28,7 +28,7 @@ internal sealed record OwnUsers((string User, string Password) Operator, (string
         async Task<(string User, string Password)> ReadAsync(LoginSecret place)
         {
             V1Secret? secret = await client.GetAsync<V1Secret>(place.Name, layout.Namespace, cancellationToken);
-            return place.Read(secret) ?? throw new UserProblemException("InvalidSpec", place.FaultOf(secret)!);
+            return place.Read(secret) ?? throw new UserProblemException("InvalidSpec", place.ProblemOf(secret)!);
         }
     }
 

@@ -1,7 +1,6 @@
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
-using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 
@@ -53,13 +52,13 @@ internal sealed class StandbyUsers(
         {
             message = await WriteSecretAsync(user, holder, areSame, token);
         }
-        catch (UserProblemException problem)
+        catch (UserProblemException exception)
         {
-            (phase, message) = (problem.Reason, problem.Message);
+            (phase, message) = (exception.Reason, exception.Message);
         }
-        catch (KubernetesException refused) when (refused.IsRefusal)
+        catch (KubernetesException exception) when (exception.IsRefusal)
         {
-            (phase, message) = ("NotAllowed", UserStatus.DescribeRefusal(refused));
+            (phase, message) = ("NotAllowed", UserStatus.DescribeRefusal(exception));
         }
 
         await statuses.WriteAsync(user, phase, message, add: null, token);

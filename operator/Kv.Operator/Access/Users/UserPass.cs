@@ -1,7 +1,6 @@
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
-using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 
@@ -68,7 +67,7 @@ internal sealed class UserPass(
     private async Task<bool> RevokeAsync(
         AuthListing found, IEnumerable<string> wanted, CancellationToken cancellationToken)
     {
-        string[] orphans = [.. EtcdUser.MarkedIn(found.Roles).Except(wanted).Except(Reserved)];
+        string[] orphans = [.. EtcdUser.OwnedIn(found.Roles).Except(wanted).Except(Reserved)];
         if (orphans.Length == 0)
             return true;
         IEnumerable<string> live = (await client.ListAsync<V1KvUser>(layout.Namespace, null, cancellationToken))
@@ -87,7 +86,8 @@ internal sealed class UserPass(
             string? password = await KeepOrReportAsync(user, holder, input, found, cancellationToken);
             memory.Note(user, new CheckedUser(input, password, clock.GetUtcNow()));
         }
-        catch (KubernetesException stale) when (stale.IsConflict || stale.IsAlreadyExists || stale.IsNotFound)
+        catch (KubernetesException exception)
+            when (exception.IsConflict || exception.IsAlreadyExists || exception.IsNotFound)
         {
             // The next pass has the current objects.
         }
@@ -101,13 +101,13 @@ internal sealed class UserPass(
         {
             return await KeepAsync(user, holder, input, found, cancellationToken);
         }
-        catch (UserProblemException problem)
+        catch (UserProblemException exception)
         {
-            await statuses.WriteAsync(user, problem.Reason, problem.Message, add: null, cancellationToken);
+            await statuses.WriteAsync(user, exception.Reason, exception.Message, add: null, cancellationToken);
         }
-        catch (KubernetesException refused) when (refused.IsRefusal)
+        catch (KubernetesException exception) when (exception.IsRefusal)
         {
-            string message = UserStatus.DescribeRefusal(refused);
+            string message = UserStatus.DescribeRefusal(exception);
             await statuses.WriteAsync(user, "NotAllowed", message, add: null, cancellationToken);
         }
 

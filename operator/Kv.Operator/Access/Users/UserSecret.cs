@@ -68,7 +68,7 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
             if (NamespaceOf(user) == user.Namespace())
                 await ReadAsync(client, user, cancellationToken);
         }
-        catch (KubernetesException refused) when (refused.IsRefusal)
+        catch (KubernetesException exception) when (exception.IsRefusal)
         {
             // The KvUser reports this once its cluster serves.
         }
@@ -208,17 +208,17 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
     private void CheckSpec()
     {
         IDictionary<string, string> keys = user.Spec.Secret.Keys ?? new Dictionary<string, string>();
-        string? fault = null;
+        string? problem = null;
         if (keys.Keys.Except(UsualKeys).FirstOrDefault() is { } unknown)
-            fault = $"spec.secret.keys renames '{unknown}', which is none of {string.Join(", ", UsualKeys)}.";
+            problem = $"spec.secret.keys renames '{unknown}', which is none of {string.Join(", ", UsualKeys)}.";
         else if (keys.Values.FirstOrDefault(name => !ValidKey().IsMatch(name)) is { } invalid)
-            fault = $"'{invalid}' in spec.secret.keys cannot be the key of a Secret.";
+            problem = $"'{invalid}' in spec.secret.keys cannot be the key of a Secret.";
         else if (UsualKeys.CountBy(KeyOf).FirstOrDefault(each => each.Value > 1).Key is { } twice)
-            fault = $"spec.secret.keys gives two keys the name {twice}.";
+            problem = $"spec.secret.keys gives two keys the name {twice}.";
         else if (!HasPassword && !NeedsCertificate)
-            fault = "A login with a certificate needs spec.tls.client.requireClientCertificate in the cluster.";
-        if (fault is not null)
-            throw new UserProblemException("InvalidSpec", fault);
+            problem = "A login with a certificate needs spec.tls.client.requireClientCertificate in the cluster.";
+        if (problem is not null)
+            throw new UserProblemException("InvalidSpec", problem);
     }
 
     // The cluster must list the target namespace, and that namespace must accept Secrets from the cluster's. Otherwise

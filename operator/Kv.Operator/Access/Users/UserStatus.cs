@@ -3,6 +3,7 @@ using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Status;
 
 namespace Kv.Operator.Access.Users;
@@ -40,7 +41,7 @@ public sealed class UserStatus(IKubernetesClient client, ISnapshotEvents events,
         V1Condition Condition(string type, string value) => StatusWriter.Condition(
             user.Status.Conditions,
             type,
-            new Verdict(value, phase, message),
+            new Assessment(value, phase, message),
             clock.GetUtcNow().UtcDateTime,
             user.Generation());
     }

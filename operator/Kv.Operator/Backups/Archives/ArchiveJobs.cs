@@ -1,12 +1,12 @@
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
-using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Destinations;
 using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Configuration.Times;
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Status;
 using Kv.Operator.Resources;
 using Kv.Operator.Resources.Jobs;
@@ -76,7 +76,7 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
         SnapshotJob.AddLogin(job.Spec.Template.Spec!, layout);
         FolderOutcome outcome = await _jobs.RunAsync(ArchiverPod.FolderOf(layout), job, cancellationToken);
         status.TrialJob = outcome is { Failure: null, Output: null } ? job.Name() : null;
-        if (outcome.Failure is var (reason, cause))
+        if (outcome.Failure is var (_, reason, cause))
         {
             status.TriedAt = now;
             string text = $"The trial restore failed: {cause}";
@@ -127,7 +127,7 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
 
     private FolderStep Report(ClusterLayout layout, string truth, string reason, string text) => new(
         StatusWriter.Condition(
-            layout.Cluster, ConditionType, new Verdict(truth, reason, text), clock.GetUtcNow().UtcDateTime));
+            layout.Cluster, ConditionType, new Assessment(truth, reason, text), clock.GetUtcNow().UtcDateTime));
 
     /// <summary>The result of <c>archive verify</c>.</summary>
     private sealed record Moment(int Timeline, long Revision);

@@ -97,7 +97,7 @@ public sealed class ArchiveReconciler(
             string.IsNullOrEmpty(address) ? null : await archivers.AskAsync(address, cancellationToken);
         await _pods.RetirePredecessorAsync(kept, report, cancellationToken);
         if (kept is { Predecessor: not null, Problem: null } && report is { Problem: { } cause, HasWritten: not true })
-            kept = kept with { Problem = new Problem("Behind", $"The archiver reports: {cause}.") };
+            kept = kept with { Problem = Assessment.Problem("Behind", $"The archiver reports: {cause}.") };
         var keys = new ArchiveKeys(
             await DestinationState.ReadAsync(client, ArchiverPod.FolderOf(layout), cancellationToken),
             await BackupKeys.ReadAsync(client, @namespace, layout.ArchiveIdentitySecret, cancellationToken));
@@ -148,21 +148,21 @@ public sealed class ArchiveReconciler(
         V1KvCluster cluster = layout.Cluster;
         ArchiverReport? ofPredecessor = await AskPredecessorAsync(layout, kept, cancellationToken);
         KvArchiveStatus status = Merge(Rebind(cluster, report, keys), keys.Narrow(ofPredecessor ?? report));
-        NoteMark(cluster, status, ofPredecessor ?? report);
-        Verdict verdict = Assess(cluster, report, kept.Problem, status.Until);
-        if (verdict.IsTrue)
-            verdict = Qualify(verdict.Message, status, keys, report?.RetentionStall);
+        RecordSourceNotice(cluster, status, ofPredecessor ?? report);
+        Assessment assessment = Assess(cluster, report, kept.Problem, status.Until);
+        if (assessment.IsTrue)
+            assessment = Qualify(assessment.Message, status, keys, report?.RetentionStall);
         else if (kept is { Predecessor: { } earlier, Problem: not null })
-            verdict = verdict with { Message = $"{verdict.Message} {earlier.Name()} {GoesOn}" };
+            assessment = assessment with { Message = $"{assessment.Message} {earlier.Name()} {GoesOn}" };
 
-        bool storesLog = verdict.IsTrue || verdict.Reason is "UpkeepFailing" or "ClocksDiffer";
+        bool storesLog = assessment.IsTrue || assessment.Reason is "UpkeepFailing" or "ClocksDiffer";
         bool isUpToDate = storesLog && !keys.AwaitsBase(report);
         bool serves = !layout.IsAsleep && cluster.Status is { Recovery: null, QuorumLostSince: null };
         bool mayTry = isUpToDate && serves && cluster.Spec.Paused != true;
         FolderStep trial = await _jobs.VerifyAsync(layout, status, keys, mayTry, cancellationToken);
         V1Condition? ready = layout.IsAsleep
             ? null
-            : StatusWriter.Condition(cluster, ConditionType, verdict.Shorten(), clock.GetUtcNow().UtcDateTime);
+            : StatusWriter.Condition(cluster, ConditionType, assessment.Shorten(), clock.GetUtcNow().UtcDateTime);
         bool wasStalled = StatusWriter.ConditionOf(cluster, ConditionType)?.Reason == RetentionStall.Reason;
         await SaveAsync(cluster, status, [ready, trial.Condition], cancellationToken);
         if (ready?.Reason == RetentionStall.Reason && !wasStalled)
@@ -171,8 +171,8 @@ public sealed class ArchiveReconciler(
         if (trial.Finished is { } job)
             await client.DeleteAsync(job, "Background", cancellationToken);
         bool isHandingOver = kept is { Current: not null, Predecessor: not null, Problem: null };
-        bool isStarting = verdict.Reason == "Starting" && !layout.IsAsleep;
-        TimeSpan usual = verdict.IsTrue ? defaults.Pace.BetweenPolls(Heartbeat) : Heartbeat;
+        bool isStarting = assessment.Reason == "Starting" && !layout.IsAsleep;
+        TimeSpan usual = assessment.IsTrue ? defaults.Pace.BetweenPolls(Heartbeat) : Heartbeat;
         TimeSpan pause = isStarting || isHandingOver ? WhileStarting : usual;
         return trial.Recheck < pause ? trial.Recheck : pause;
     }
@@ -210,16 +210,24 @@ public sealed class ArchiveReconciler(
         return status;
     }
 
-    private static Verdict Qualify(string message, KvArchiveStatus status, ArchiveKeys keys, RetentionStall? stall)
+    private static Assessment Qualify(string message, KvArchiveStatus status, ArchiveKeys keys, RetentionStall? stall)
     {
         if (status.ReportedSettings != keys.Target.Hash)
-            return Verdict.Unknown("Starting", "No archiver has reported since its settings or credentials changed.");
+        {
+            return Assessment.Unknown(
+                "Starting", "No archiver has reported since its settings or credentials changed.");
+        }
+
         if (keys.IsMismatch)
-            return Verdict.True("Archiving", $"The log is archived, but a restore would fail. {keys.Secret.Mismatch}");
+        {
+            return Assessment.True(
+                "Archiving", $"The log is archived, but a restore would fail. {keys.Secret.Mismatch}");
+        }
+
         message += keys.Secret.Describe(status.OldKeys);
         return stall is null
-            ? Verdict.True("Archiving", message)
-            : Verdict.True(RetentionStall.Reason, $"{stall.Describe()} {message}");
+            ? Assessment.True("Archiving", message)
+            : Assessment.True(RetentionStall.Reason, $"{stall.Describe()} {message}");
     }
 
     private KvArchiveStatus Merge(KvArchiveStatus status, ArchiverReport? report)
@@ -263,7 +271,7 @@ public sealed class ArchiveReconciler(
     private static DateTime? Ceiling(DateTime? time) => time is { } known ? Floor(known).AddSeconds(1) : null;
 
     /// <summary>An archiver looks for the mark even before a member has answered it.</summary>
-    private void NoteMark(V1KvCluster cluster, KvArchiveStatus status, ArchiverReport? report)
+    private void RecordSourceNotice(V1KvCluster cluster, KvArchiveStatus status, ArchiverReport? report)
     {
         bool isOfAnother = report?.ClusterId is { } id && id != cluster.Status.ClusterId;
         if (report?.Replaced is not { } isReplaced || isOfAnother)
@@ -273,19 +281,19 @@ public sealed class ArchiveReconciler(
         status.ReplacedBy = report.ReplacedBy;
     }
 
-    private Verdict Assess(V1KvCluster cluster, ArchiverReport? report, Problem? ofPod, DateTime? until)
+    private Assessment Assess(V1KvCluster cluster, ArchiverReport? report, Assessment? ofPod, DateTime? until)
     {
         // An idle archiver stores a segment every six intervals.
         TimeSpan limit = TimeSpan.FromSeconds(6 * cluster.Spec.Archive!.IntervalSeconds) + (2 * ReportInterval);
         bool isRecent = clock.GetUtcNow().UtcDateTime - until <= limit;
         string known = until is null ? "Nothing is archived yet." : $"The archive ends at {until:u}.";
-        Verdict NotReady(string reason, string cause) => Verdict.False(reason, $"{known} {cause}");
+        Assessment NotReady(string reason, string cause) => Assessment.False(reason, $"{known} {cause}");
 
         if (ofPod is not null)
             return NotReady(ofPod.Reason, ofPod.Message);
         V1Condition? before = StatusWriter.ConditionOf(cluster, ConditionType);
         if (report is null && isRecent && before?.Status == "False")
-            return Verdict.False(before.Reason, before.Message);
+            return Assessment.False(before.Reason, before.Message);
         return report switch
         {
             { Until: null, Problem: { } cause } => NotReady("Behind", $"The archiver reports: {cause}"),
@@ -300,9 +308,9 @@ public sealed class ArchiveReconciler(
                 NotReady("ClocksDiffer", "That is in the future by the operator's clock."),
             { } when !isRecent => NotReady("Behind", "The archiver is catching up, or waits for an answer."),
             { UpkeepProblem: { } cause } =>
-                Verdict.False("UpkeepFailing", $"The log is archived, but snapshots or retention fail: {cause}"),
-            { Problem: { } cause } => Verdict.True("Archiving", $"{Restorable} The archiver reports: {cause}"),
-            _ => Verdict.True("Archiving", Restorable),
+                Assessment.False("UpkeepFailing", $"The log is archived, but snapshots or retention fail: {cause}"),
+            { Problem: { } cause } => Assessment.True("Archiving", $"{Restorable} The archiver reports: {cause}"),
+            _ => Assessment.True("Archiving", Restorable),
         };
     }
 

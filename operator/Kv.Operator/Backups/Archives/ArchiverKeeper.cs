@@ -65,7 +65,7 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
         long scratchBytes = pods.Any(each => LacksScratch(each, layout)) ? 0 : ScratchOf(layout);
         return new WantedPod(pod, "spec.archive.resources")
         {
-            FindObstacleAsync = () => new SnapshotPrerequisites(client).FindAsync(ArchiverPod.FolderOf(layout), token),
+            FindProblemAsync = () => new SnapshotPrerequisites(client).FindAsync(ArchiverPod.FolderOf(layout), token),
             Resources = JobResources.WithScratch([pod.Spec.Containers[0].Resources], scratchBytes),
             IsUnfit = other => HasOldKey(other, key, layout) || LacksScratch(other, layout),
 

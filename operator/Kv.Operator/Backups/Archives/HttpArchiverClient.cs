@@ -28,7 +28,7 @@ public sealed class HttpArchiverClient : IArchiverClient, IStandbyClient, IDispo
             Uri url = new UriBuilder("http", address, ClusterLayout.MetricsPort, "/status").Uri;
             return JobResult.Parse<T>(await _http.GetStringAsync(url, cancellationToken));
         }
-        catch (Exception fault) when (fault is HttpRequestException or OperationCanceledException)
+        catch (Exception exception) when (exception is HttpRequestException or OperationCanceledException)
         {
             cancellationToken.ThrowIfCancellationRequested();
             return null;

@@ -14,7 +14,7 @@ namespace Kv.Operator.Backups.Destinations;
 /// started again, which retries a failure.</summary>
 internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
 {
-    private readonly SnapshotPrerequisites _obstacles = new(client);
+    private readonly SnapshotPrerequisites _prerequisites = new(client);
     private readonly JobRunner _jobs = new(client, clock);
 
     /// <summary>The first words of a condition's message.</summary>
@@ -46,10 +46,10 @@ internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
     {
         if (await client.GetAsync<V1Job>(job.Name(), job.Namespace(), token) is { } running)
             return await ReadAsync(running, folder.Layout, token);
-        if (await _obstacles.FindAsync(folder, token) is { } obstacle)
-            return new FolderOutcome { Failure = obstacle };
+        if (await _prerequisites.FindAsync(folder, token) is { } problem)
+            return new FolderOutcome { Failure = problem };
         return await JobRunner.RefusalOfAsync(_jobs.StartAsync(job, folder.Layout, token)) is { } refusal
-            ? new FolderOutcome { Failure = new Problem("NotAllowed", refusal) }
+            ? new FolderOutcome { Failure = Assessment.Problem("NotAllowed", refusal) }
             : new FolderOutcome();
     }
 
@@ -62,11 +62,11 @@ internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
         failed ??= await _jobs.FailIfIdleAsync(job, answer, JobDeadline.IdleMax, cancellationToken);
         if (answer.Output is not null || (failed is null && !JobConditions.IsComplete(job) && !answer.HasEnded))
         {
-            string? delay = answer.HasStarted ? null : answer.Trouble;
+            string? delay = answer.HasStarted ? null : answer.Problem;
             return new FolderOutcome { Job = job, Output = answer.Output, Age = AgeOf(job), Delay = delay };
         }
 
-        string cause = answer.Trouble ?? failed?.Message ?? "The Job's result was lost.";
+        string cause = answer.Problem ?? failed?.Message ?? "The Job's result was lost.";
 
         // Earlier images print their usage instead of an error in JSON.
         bool isUnknownCommand = answer.HasEnded && answer.Failure is null &&
@@ -75,8 +75,8 @@ internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
         {
             Job = job,
             Failure = isUnknownCommand
-                ? new Problem(FolderOutcome.ImageTooOld, "The members' image may be too old for this.")
-                : new Problem("JobFailed", cause),
+                ? Assessment.Problem(FolderOutcome.ImageTooOld, "The members' image may be too old for this.")
+                : Assessment.Problem("JobFailed", cause),
         };
     }
 
@@ -92,7 +92,7 @@ internal sealed record FolderOutcome
 
     public string? Output { get; init; }
 
-    public Problem? Failure { get; init; }
+    public Assessment? Failure { get; init; }
 
     /// <summary>Why the Job has not started yet, as a clause; null if nothing is known to hold it up.</summary>
     public string? Delay { get; init; }

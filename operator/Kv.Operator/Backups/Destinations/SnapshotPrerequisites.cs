@@ -17,35 +17,35 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
     private static readonly string[] TlsKeys = ["ca.crt", "tls.crt", "tls.key"];
 
     /// <returns>Null if all prerequisites are met.</returns>
-    public async Task<Problem?> FindAsync(
+    public async Task<Assessment?> FindAsync(
         V1KvSnapshot snapshot, V1KvCluster? cluster, ClusterLayout layout, CancellationToken cancellationToken)
     {
         if (ProblemOf(snapshot.Spec) is { } problem)
-            return new Problem("InvalidSpec", problem);
+            return Assessment.Problem("InvalidSpec", problem);
         string subject = $"The KvCluster {snapshot.Spec.Cluster}";
         if (cluster is null)
-            return new Problem("ClusterMissing", $"{subject} does not exist in this namespace.");
+            return Assessment.Problem("ClusterMissing", $"{subject} does not exist in this namespace.");
         if (cluster.DeletionTimestamp() is not null)
-            return new Problem("ClusterMissing", $"{subject} is being deleted.");
+            return Assessment.Problem("ClusterMissing", $"{subject} is being deleted.");
         if (await FindForbiddenAsync(snapshot, layout, cancellationToken) is { } forbidden)
-            return new Problem("DestinationNotAllowed", forbidden);
+            return Assessment.Problem("DestinationNotAllowed", forbidden);
         if (snapshot.Spec.CopyOf is not null)
             return await FindForCopyAsync(snapshot, layout, cancellationToken);
         if (AllowedDestinations.RecipientsFor(layout.Spec, snapshot.Spec.Destination) is { } required &&
             snapshot.Spec.Destination.Encryption?.Recipients.All(required.Contains) != true)
         {
-            return new Problem("DestinationNotAllowed", NeedsEncryption(snapshot));
+            return Assessment.Problem("DestinationNotAllowed", NeedsEncryption(snapshot));
         }
 
         if (layout.IsAsleep)
-            return new Problem("ClusterNotReady", $"{subject} is hibernated.");
+            return Assessment.Problem("ClusterNotReady", $"{subject} is hibernated.");
         bool hasFormed = cluster.Status?.ClusterId is not null && SnapshotJob.ReadyMembers(cluster).Count > 0;
         if (!hasFormed)
-            return new Problem("ClusterNotReady", $"{subject} has no ready member yet.");
+            return Assessment.Problem("ClusterNotReady", $"{subject} has no ready member yet.");
 
         // The Job's login is set only after the seal, and its reads would slow the member that clients wait for.
         if (layout.AwaitsSecondMember)
-            return new Problem("ClusterNotReady", $"{subject} is being promoted.");
+            return Assessment.Problem("ClusterNotReady", $"{subject} is being promoted.");
 
         if (SnapshotJob.TlsSecretOf(layout) is { } tls &&
             await MissingAsync(layout.Namespace, tls, MissingTlsKeys, cancellationToken) is { } noTls)
@@ -58,22 +58,22 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
 
     /// <summary>Checks what a Job needs that reads the destination and does not contact the cluster.</summary>
     /// <param name="reader">The spec of a cluster that restores the snapshot.</param>
-    public async Task<Problem?> FindForReadingAsync(
+    public async Task<Assessment?> FindForReadingAsync(
         V1KvSnapshot snapshot, KvClusterSpec? reader, CancellationToken cancellationToken)
     {
         if (ProblemOf(snapshot.Spec) is { } problem)
-            return new Problem("InvalidSpec", problem);
+            return Assessment.Problem("InvalidSpec", problem);
         if (!await MayContactAsync(snapshot, cancellationToken))
-            return new Problem("DestinationNotAllowed", NotAllowed(snapshot));
+            return Assessment.Problem("DestinationNotAllowed", NotAllowed(snapshot));
         snapshot = await BucketCredentials.RenewAsync(client, snapshot, reader, cancellationToken);
         return await FindInAsync(snapshot.Namespace(), snapshot.Spec.Destination, cancellationToken);
     }
 
     /// <summary>Checks what a Job in a cluster's own folder needs.</summary>
-    internal async Task<Problem?> FindAsync(
+    internal async Task<Assessment?> FindAsync(
         BackupFolder folder, CancellationToken cancellationToken) =>
         ProblemOf(folder.Destination) is { } problem
-            ? new Problem("InvalidSpec", problem)
+            ? Assessment.Problem("InvalidSpec", problem)
             : await FindInAsync(folder.Layout.Namespace, folder.Destination, cancellationToken);
 
     /// <returns>Why no Job may delete the snapshot's file; null if one may.</returns>
@@ -83,17 +83,17 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
             : $"the KvCluster {snapshot.Spec.Cluster} does not allow that destination";
 
     /// <summary>Checks only that the destination's claim or Secret exists.</summary>
-    public Task<Problem?> FindAtDestinationAsync(
+    public Task<Assessment?> FindAtDestinationAsync(
         V1KvSnapshot snapshot, CancellationToken cancellationToken) =>
         FindAtAsync(snapshot.Namespace(), snapshot.Spec.Destination, cancellationToken);
 
-    private async Task<Problem?> FindInAsync(
+    private async Task<Assessment?> FindInAsync(
         string? space, SnapshotDestination destination, CancellationToken cancellationToken) =>
         await FindMemberVolumeAsync(space, destination, cancellationToken) is { } forbidden
-            ? new Problem("DestinationNotAllowed", forbidden)
+            ? Assessment.Problem("DestinationNotAllowed", forbidden)
             : await FindAtAsync(space, destination, cancellationToken);
 
-    private async Task<Problem?> FindAtAsync(
+    private async Task<Assessment?> FindAtAsync(
         string? space, SnapshotDestination destination, CancellationToken cancellationToken)
     {
         var site = StoreAccess.Of(destination);
@@ -102,7 +102,8 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
             V1PersistentVolumeClaim? found =
                 await client.GetAsync<V1PersistentVolumeClaim>(claim, space, cancellationToken);
             return found is null || found.DeletionTimestamp() is not null
-                ? new Problem("ClaimMissing", $"The PersistentVolumeClaim {claim} does not exist or is being deleted.")
+                ? Assessment.Problem(
+                    "ClaimMissing", $"The PersistentVolumeClaim {claim} does not exist or is being deleted.")
                 : null;
         }
 
@@ -111,19 +112,23 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
             : null;
     }
 
-    private async Task<Problem?> FindForCopyAsync(
+    private async Task<Assessment?> FindForCopyAsync(
         V1KvSnapshot copy, ClusterLayout layout, CancellationToken cancellationToken)
     {
         string name = copy.Spec.CopyOf!;
         V1KvSnapshot? source = await client.GetAsync<V1KvSnapshot>(name, copy.Namespace(), cancellationToken);
         if (source is null || source.Spec.Cluster != copy.Spec.Cluster)
-            return new Problem("SourceMissing", $"The cluster {copy.Spec.Cluster} has no KvSnapshot {name} to copy.");
+        {
+            return Assessment.Problem(
+                "SourceMissing", $"The cluster {copy.Spec.Cluster} has no KvSnapshot {name} to copy.");
+        }
+
         if (!SnapshotReport.IsGood(source))
-            return new Problem("SourceMissing", $"The KvSnapshot {name} cannot be copied until it is Done.");
+            return Assessment.Problem("SourceMissing", $"The KvSnapshot {name} cannot be copied until it is Done.");
         if (AllowedDestinations.RecipientsFor(layout.Spec, copy.Spec.Destination) is not null &&
             !SnapshotStorage.Of(source).Ending.EndsWith(".age", StringComparison.Ordinal))
         {
-            return new Problem("DestinationNotAllowed", NeedsEncryption(copy));
+            return Assessment.Problem("DestinationNotAllowed", NeedsEncryption(copy));
         }
 
         return await FindForReadingAsync(source, reader: null, cancellationToken) ??
@@ -219,7 +224,7 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
             : null;
     }
 
-    private async Task<Problem?> MissingAsync(
+    private async Task<Assessment?> MissingAsync(
         string? space,
         string name,
         Func<V1Secret, IReadOnlyList<string>> missingIn,
@@ -227,10 +232,10 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
     {
         V1Secret? secret = await client.GetAsync<V1Secret>(name, space, cancellationToken);
         if (secret is null)
-            return new Problem("SecretMissing", $"The Secret {name} does not exist in this namespace.");
+            return Assessment.Problem("SecretMissing", $"The Secret {name} does not exist in this namespace.");
         IReadOnlyList<string> missing = missingIn(secret);
         return missing.Count == 0
             ? null
-            : new Problem("SecretIncomplete", $"The Secret {name} is missing {string.Join(", ", missing)}.");
+            : Assessment.Problem("SecretIncomplete", $"The Secret {name} is missing {string.Join(", ", missing)}.");
     }
 }

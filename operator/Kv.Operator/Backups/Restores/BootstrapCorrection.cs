@@ -30,7 +30,7 @@ internal static class BootstrapCorrection
         }
 
         if (source is null)
-            return observed.Trouble == PodProblem.InitFailing ? observed with { Template = "" } : observed;
+            return observed.Problem == PodProblem.InitFailing ? observed with { Template = "" } : observed;
         V1Pod desired = MemberPod.Build(layout, observed.Member, PodStart.FormCluster, "", isServing: false);
         VolumePreparation.Restore(desired, layout, observed.Member, source);
         return SourceOf(desired) == current ? observed : observed with { Template = "" };

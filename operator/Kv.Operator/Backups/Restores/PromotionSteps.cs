@@ -108,7 +108,7 @@ internal static class PromotionSteps
     /// <returns>Null if the recovery's end is the KvRestore's too.</returns>
     public static RestoreStep? AwaitWrites(RestoreContext context)
     {
-        bool takesWrites = context.View.LeaderAnswer is not null && !PromotionRules.IsSealed(context.View);
+        bool takesWrites = context.View.LeaderAnswer is not null && !PromotionRules.HasPromotionSeal(context.View);
         if (SealRequest.IdOf(context.Restore) is null || takesWrites)
             return null;
         string step = context.Layout.Cluster.Status.Message ?? "";

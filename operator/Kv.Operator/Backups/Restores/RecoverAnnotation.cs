@@ -1,7 +1,6 @@
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
-using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Clusters.Configuration;
@@ -132,9 +131,10 @@ internal sealed class RecoverAnnotation(IKubernetesClient client, ISnapshotEvent
             await client.CreateAsync(restore, OwnWrites.Real, token);
             return null;
         }
-        catch (KubernetesException refused) when (refused.IsRefusal || refused.IsNotFound || refused.IsAlreadyExists)
+        catch (KubernetesException exception)
+            when (exception.IsRefusal || exception.IsNotFound || exception.IsAlreadyExists)
         {
-            return $"The API server rejected the KvRestore for the recover annotation: {refused.Status.Message}. " +
+            return $"The API server rejected the KvRestore for the recover annotation: {exception.Status.Message}. " +
                 "The operator needs the CRDs and the roles of its release.";
         }
     }

@@ -1,5 +1,6 @@
 using k8s.Models;
 using Kv.Operator.Api;
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Status;
 using static Kv.Operator.Api.RestorePhase;
 
@@ -23,7 +24,7 @@ internal static class RestoreConditions
         V1Condition Condition(string type, bool holds) => StatusWriter.Condition(
             status.Conditions,
             type,
-            Verdict.Of(holds, $"{status.Phase}", holds ? status.Message ?? "" : ""),
+            Assessment.Of(holds, $"{status.Phase}", holds ? status.Message ?? "" : ""),
             now,
             restore.Generation());
     }

@@ -88,10 +88,10 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
 
         V1JobCondition? failure = await _runner.EndIfLateAsync(job, result, JobDeadline.IdleMax, cancellationToken);
         TimeSpan? waited = clock.GetUtcNow().UtcDateTime - (result.AttemptSince ?? job.CreationTimestamp());
-        bool isStuck = result.Trouble is not null && waited >= (result.HasPods ? StartMax : RejectionMax);
+        bool isStuck = result.Problem is not null && waited >= (result.HasPods ? StartMax : RejectionMax);
         return failure is not null || result.HasEnded || isStuck || JobConditions.IsComplete(job)
-            ? new JobState.Failed(result.Trouble ?? failure?.Message ?? "the Job's result was lost")
-            : new JobState.Running(result.Trouble is { } trouble ? $": {trouble.TrimEnd('.')}" : "");
+            ? new JobState.Failed(result.Problem ?? failure?.Message ?? "the Job's result was lost")
+            : new JobState.Running(result.Problem is { } problem ? $": {problem.TrimEnd('.')}" : "");
     }
 
     /// <exception cref="KubernetesException">The API server rejected the Job.</exception>

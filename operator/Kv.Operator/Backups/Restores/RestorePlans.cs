@@ -102,7 +102,7 @@ internal static class RestorePlans
             return refusal;
         if (context.Restore.Status.Basis?.BucketAsOf is { } time)
             summary = $"The bucket was read as it was before {time}. {summary}";
-        bool hasOtherSite = context.Layout.IsStandby || context.View.Desired.Replacement is not null;
+        bool hasOtherSite = context.Layout.IsStandby || context.View.Desired.SourceNotice is not null;
         if (hasOtherSite && context.From.Standby is null)
             summary = SecondWriter + summary;
         var plan = new KvRestorePlan

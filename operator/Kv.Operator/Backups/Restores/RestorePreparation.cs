@@ -33,13 +33,13 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
             string? member = (step.Basis ?? context.Restore.Status.Basis)!.Member;
             return step.Plan is null ? step : await TryPodAsync(context, member!, cancellationToken) ?? step;
         }
-        catch (KubernetesException refused) when (refused.IsRefusal)
+        catch (KubernetesException exception) when (exception.IsRefusal)
         {
-            return Rejected(refused);
+            return Rejected(exception);
         }
-        catch (ObstacleException obstacle)
+        catch (BlockedException exception)
         {
-            return RestoreStep.Fail(obstacle.Message);
+            return RestoreStep.Fail(exception.Message);
         }
     }
 
@@ -64,11 +64,11 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
             await client.CreateAsync(trial, OwnWrites.DryRun, token);
             return null;
         }
-        catch (KubernetesException refused) when (refused.IsRefusal)
+        catch (KubernetesException exception) when (exception.IsRefusal)
         {
             bool differs = view.Members.Any(
                 each => each.Pod is { IsTerminating: false } pod && pod.Template != rollout.HashFor(member));
-            return refused.IsOverQuota && !differs ? null : refused;
+            return exception.IsOverQuota && !differs ? null : exception;
         }
     }
 
@@ -156,9 +156,9 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
             return await finder.FindInArchiveAsync(context.Layout, moment, token);
         if (snapshot is not null &&
             await new SnapshotPrerequisites(client).FindForReadingAsync(snapshot, context.Layout.Spec, token)
-                is var (_, obstacle))
+                is var (_, _, problem))
         {
-            return (null, obstacle);
+            return (null, problem);
         }
 
         // An older image ignores NewRevision, so the bump alone must raise the revision above the cluster's.
@@ -180,8 +180,8 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
             await client.CreateAsync(claim, OwnWrites.Real, token);
         if (found.GetAnnotation(Names.PreparedFor) != context.Restore.Uid() || found.DeletionTimestamp() is not null)
         {
-            throw new ObstacleException(
-                Obstacle.ForeignObject,
+            throw new BlockedException(
+                BlockReason.ForeignObject,
                 $"The PersistentVolumeClaim {found.Name()} is being deleted, or does not belong to this KvRestore.");
         }
 

@@ -241,7 +241,7 @@ public sealed class RestoreReconciler(
             PromotionMode? mode = context.From.Standby!.Mode;
             if (mode == PromotionMode.Switchover && status.Standby!.RestoreUid != context.Restore.Uid())
             {
-                var untried = Verdict.False(PromotionSteps.MemberUntried, PromotionSteps.TrialsBegin);
+                var untried = Assessment.False(PromotionSteps.MemberUntried, PromotionSteps.TrialsBegin);
                 V1Condition condition = StatusWriter.Condition(
                     context.Layout.Cluster, PromotionSteps.Promotable, untried, context.View.Now.UtcDateTime);
                 status.Conditions =

@@ -3,6 +3,7 @@ using Kv.Operator.Api;
 using Kv.Operator.Backups.Destinations;
 using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Status;
 
 namespace Kv.Operator.Backups.Schedules;
@@ -105,8 +106,9 @@ internal sealed class BackupCondition(V1KvCluster cluster, DestinationState targ
 
     private V1Condition Say(string status, string reason, string message)
     {
-        var verdict = new Verdict(status, reason, message);
-        V1Condition condition = StatusWriter.Condition(cluster, SchedulePlan.ConditionType, verdict, now.UtcDateTime);
+        var assessment = new Assessment(status, reason, message);
+        V1Condition condition =
+            StatusWriter.Condition(cluster, SchedulePlan.ConditionType, assessment, now.UtcDateTime);
         condition.ObservedGeneration = cluster.Generation();
         return condition;
     }

@@ -4,6 +4,7 @@ using Kv.Operator.Api;
 using Kv.Operator.Backups.Destinations;
 using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Status;
 using Kv.Operator.Resources;
 using Kv.Operator.Resources.Jobs;
@@ -70,9 +71,9 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
     {
         string place = FolderJobs.PlaceOf(destination);
         FolderStep Report(string status, string reason, string text) => new(StatusWriter.Condition(
-            layout.Cluster, type, new Verdict(status, reason, place + text), clock.GetUtcNow().UtcDateTime));
+            layout.Cluster, type, new Assessment(status, reason, place + text), clock.GetUtcNow().UtcDateTime));
 
-        if (outcome.Failure is var (reason, cause))
+        if (outcome.Failure is var (_, reason, cause))
         {
             return reason == FolderOutcome.ImageTooOld
                 ? Report("Unknown", reason, $"was not tested. {cause}") with { Finished = outcome.Job }

@@ -5,6 +5,7 @@ using Kv.Operator.Api;
 using Kv.Operator.Backups.Destinations;
 using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Status;
 using Kv.Operator.Resources.Jobs;
 
@@ -21,7 +22,7 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
     private static readonly TimeSpan ForPrerequisites = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ForJob = TimeSpan.FromSeconds(2);
 
-    private readonly SnapshotPrerequisites _obstacles = new(client);
+    private readonly SnapshotPrerequisites _prerequisites = new(client);
     private readonly JobRunner _jobs = new(client, clock);
 
     public static V1Condition? ConditionOf(V1KvCluster cluster) =>
@@ -88,7 +89,7 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
 
         if (await FindObjectsAsync(cluster, folder, cancellationToken) is { } found)
             return Found(cluster, found);
-        if (await _obstacles.FindAsync(folder, cancellationToken) is not null)
+        if (await _prerequisites.FindAsync(folder, cancellationToken) is not null)
             return waiting with { Recheck = ForPrerequisites }; // The first snapshot reports the same problem.
 
         string before = TimeConverter.ToText(cluster.CreationTimestamp() ?? DateTime.UnixEpoch);
@@ -119,7 +120,7 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
             return null;
         string cause = answer.HasEnded && answer.Failure is null
             ? "The members' image may be too old for this check."
-            : answer.Trouble ?? failed?.Message ?? "The Job's result was lost.";
+            : answer.Problem ?? failed?.Message ?? "The Job's result was lost.";
         return Failed(cluster, cause) with { Finished = job };
     }
 
@@ -144,7 +145,7 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
     private DestinationCheck Found(V1KvCluster cluster, Listing listing)
     {
         string newest = $"The newest of {listing.Count} is {listing.Location}, from {listing.Time:u}.";
-        string finding = cluster.Status.CopiedAt is null
+        string problem = cluster.Status.CopiedAt is null
             ? "holds snapshots of an earlier cluster with this name, but this cluster did not start from them. " +
                 $"{newest} To get that data back, create a KvCluster with spec.bootstrap.fromSnapshot."
             : $"holds snapshots from before this cluster was started from copied volumes. {newest}";
@@ -152,7 +153,7 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
             cluster,
             "True",
             "Found",
-            $"{finding} The files are kept, and this cluster's scheduled snapshots go to the subfolder " +
+            $"{problem} The files are kept, and this cluster's scheduled snapshots go to the subfolder " +
             $"{cluster.Status.ClusterId}.");
     }
 
@@ -165,7 +166,7 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
     {
         DateTime now = clock.GetUtcNow().UtcDateTime;
         V1Condition condition = StatusWriter.Condition(
-            cluster, ConditionType, new Verdict(status, reason, PlaceOf(cluster.Spec.Snapshots!) + text), now);
+            cluster, ConditionType, new Assessment(status, reason, PlaceOf(cluster.Spec.Snapshots!) + text), now);
         return new DestinationCheck(condition, now);
     }
 

@@ -1,7 +1,6 @@
 using System.Text.RegularExpressions;
 using k8s.Models;
 using Kv.Kubernetes.Json;
-using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Destinations;
 using Kv.Operator.Backups.Snapshots.Model;
@@ -59,10 +58,10 @@ internal sealed partial record SchedulePlan(
         DateTimeOffset? staleAt = StaleAt(cron, newest ?? new[] { status.Since, status.RestoredAt }.Max()!.Value);
         IEnumerable<V1KvSnapshot> expired = Retention.Expired(snapshots, spec.Retention, now)
             .Concat(Retention.Expired(found.Upgrades, spec.Retention, now));
-        V1Condition verdict = condition.Judge(snapshots, status, staleAt);
+        V1Condition assessment = condition.Judge(snapshots, status, staleAt);
         return new SchedulePlan(
             status,
-            mistake is null ? verdict : condition.Refuse($"{mistake} {verdict.Message}"),
+            mistake is null ? assessment : condition.Refuse($"{mistake} {assessment.Message}"),
             [
                 .. snapshots.Where(each =>
                     each.DeletionTimestamp() is null && SnapshotReport.HasOutdatedDestination(each, spec.Destination)),
@@ -102,9 +101,9 @@ internal sealed partial record SchedulePlan(
         {
             return (CronSchedule.Parse(schedule, timeZone), null);
         }
-        catch (FormatException fault)
+        catch (FormatException exception)
         {
-            return (null, fault.Message);
+            return (null, exception.Message);
         }
     }
 

@@ -114,7 +114,7 @@ public sealed class ScheduleReconciler(
         V1KvSnapshot[] due =
         [
             .. plan.Expired.Concat(copies.Expired).Except(spared)
-                .Where(each => !SnapshotReport.IsWhole(each) || SnapshotLineage.FindDoubt(each, layout) is null)
+                .Where(each => !SnapshotReport.IsWhole(each) || SnapshotLineage.FindProblem(each, layout) is null)
                 .Where(each => !copies.Originals.Contains(each.Name()))
                 .Where(each => each.Name() != cluster.Status?.Hibernation?.Snapshot),
         ];
@@ -189,7 +189,7 @@ public sealed class ScheduleReconciler(
             events.Publish(
                 cluster, isWarning: false, "SnapshotScheduled", $"Created the KvSnapshot {snapshot.Name()}.");
         }
-        catch (KubernetesException there) when (there.IsAlreadyExists)
+        catch (KubernetesException exception) when (exception.IsAlreadyExists)
         {
             // An earlier reconcile created it.
         }

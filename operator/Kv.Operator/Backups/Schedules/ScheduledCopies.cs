@@ -4,6 +4,7 @@ using Kv.Operator.Api;
 using Kv.Operator.Backups.Destinations;
 using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Status;
 
 namespace Kv.Operator.Backups.Schedules;
@@ -44,19 +45,19 @@ internal sealed record ScheduledCopies(
         // A copy that cannot start from an earlier destination would block the later ones.
         bool IsOvertaken(V1KvSnapshot each) => each.Status?.StartedAt is null && each.Spec.CopyOf != newest.Name() &&
             snapshots.Any(original => original.Name() == each.Spec.CopyOf && !source.Matches(original));
-        Verdict verdict = copy?.Status switch
+        Assessment assessment = copy?.Status switch
         {
             { Phase: SnapshotReport.Done } when target.Reaches(copy) && copy.DeletionTimestamp() is null =>
-                Verdict.True("Copied", $"The snapshot {newest.Name()} has a verified copy."),
-            { Phase: SnapshotReport.Done } => Verdict.Unknown("SettingsChanged",
+                Assessment.True("Copied", $"The snapshot {newest.Name()} has a verified copy."),
+            { Phase: SnapshotReport.Done } => Assessment.Unknown("SettingsChanged",
                 $"The snapshot {newest.Name()} has no copy with the present destination and credentials yet."),
-            { Phase: SnapshotReport.Failed or SnapshotReport.Pending } status => Verdict.False(
+            { Phase: SnapshotReport.Failed or SnapshotReport.Pending } status => Assessment.False(
                 "NotCopied", $"The KvSnapshot {copy.Name()} is in phase {status.Phase}: {status.Message}"),
-            _ => Verdict.Unknown("Copying", $"The snapshot {newest.Name()} is being copied."),
+            _ => Assessment.Unknown("Copying", $"The snapshot {newest.Name()} is being copied."),
         };
         return plan with
         {
-            Condition = StatusWriter.Condition(layout.Cluster, ConditionType, verdict, now.UtcDateTime),
+            Condition = StatusWriter.Condition(layout.Cluster, ConditionType, assessment, now.UtcDateTime),
             Missing = isDue ? Build(layout, newest, target.Destination, copy is null ? 1 : NumberOf(copy) + 1) : null,
             Misplaced = [.. unfinished.Where(each => each.DeletionTimestamp() is null &&
                 (SnapshotReport.HasOutdatedDestination(each, target.Destination) || IsOvertaken(each)))],

@@ -6,6 +6,7 @@ using Kv.Operator.Api;
 using Kv.Operator.Backups.Destinations;
 using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Status;
 using Kv.Operator.Resources;
 using Kv.Operator.Resources.ApiCalls;
@@ -41,7 +42,7 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
             return new FolderStep(known);
 
         FolderStep Report(string value, string reason, string text) => new(StatusWriter.Condition(
-            layout.Cluster, ConditionType, new Verdict(value, reason, place + text), clock.GetUtcNow().UtcDateTime));
+            layout.Cluster, ConditionType, new Assessment(value, reason, place + text), clock.GetUtcNow().UtcDateTime));
 
         string? after = status.ImportedUpTo = hasBegun ? layout.Cluster.Status.Snapshots?.ImportedUpTo : null;
 
@@ -50,7 +51,7 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
             after is null ? ["list"] : ["list", $"--after={after.Replace("$", "$$", StringComparison.Ordinal)}"];
         string id = ShortHash.Of(target.AccessHash + after);
         FolderOutcome outcome = await _jobs.RunAsync(layout, destination, id, command, cancellationToken);
-        if (outcome.Failure is var (why, cause))
+        if (outcome.Failure is var (_, why, cause))
             return Report("False", why, $"could not be listed: {cause}") with { Recheck = outcome.Recheck };
         FolderStep running = Report("False", "Importing", "is being listed.") with { Recheck = outcome.Recheck };
         if (JobResult.Parse<Page>(outcome.Output) is not { Entries: { } entries } page)
@@ -143,7 +144,7 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
         {
             await client.CreateAsync(snapshot, OwnWrites.Real, cancellationToken);
         }
-        catch (KubernetesException there) when (there.IsAlreadyExists)
+        catch (KubernetesException exception) when (exception.IsAlreadyExists)
         {
             // An existing object is never changed.
         }

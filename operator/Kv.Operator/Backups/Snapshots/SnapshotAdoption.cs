@@ -22,7 +22,7 @@ internal sealed class SnapshotAdoption(
     private static readonly TimeSpan Recheck = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan AtOnce = TimeSpan.FromMilliseconds(50);
 
-    private readonly SnapshotPrerequisites _obstacles = new(client);
+    private readonly SnapshotPrerequisites _prerequisites = new(client);
     private readonly JobRunner _jobs = new(client, clock);
 
     /// <summary>Whether a KvSnapshot without a status was restored from a backup: it has Velero's label, or the UID of
@@ -44,7 +44,7 @@ internal sealed class SnapshotAdoption(
     /// <param name="owner">The owner of the file, if a Job has already reported it.</param>
     public async Task<TimeSpan?> BeginAsync(V1KvSnapshot snapshot, string? owner, CancellationToken cancellationToken)
     {
-        SnapshotRecord? record = SnapshotRecord.RecordToRestore(snapshot);
+        var record = SnapshotRecord.RecordToRestore(snapshot);
         KvSnapshotStatus status = record?.Status ?? new KvSnapshotStatus
         {
             Owner = owner,
@@ -77,10 +77,10 @@ internal sealed class SnapshotAdoption(
             await client.GetAsync<V1Job>(SnapshotNames.CheckJobOf(snapshot), snapshot.Namespace(), cancellationToken);
         if (job is not null)
             return await FollowAsync(snapshot, job, cancellationToken);
-        if (await _obstacles.FindForReadingAsync(snapshot, reader: null, cancellationToken) is { } obstacle)
+        if (await _prerequisites.FindForReadingAsync(snapshot, reader: null, cancellationToken) is { } problem)
         {
             await writer.ReportAsync(
-                snapshot, SnapshotReport.Pending, obstacle.Reason, obstacle.Message, cancellationToken);
+                snapshot, SnapshotReport.Pending, problem.Reason, problem.Message, cancellationToken);
             return Recheck;
         }
 
@@ -117,8 +117,8 @@ internal sealed class SnapshotAdoption(
         }
         else if (answer.HasPods || !JobConditions.IsComplete(job))
         {
-            string message = answer.Trouble is { } trouble
-                ? SnapshotReport.Troubled(job, trouble)
+            string message = answer.Problem is { } problem
+                ? SnapshotReport.DescribeProblem(job, problem)
                 : $"The Job {job.Name()} is reading the existing file.";
             await writer.ReportAsync(snapshot, SnapshotReport.Verifying, "Verifying", message, cancellationToken);
             await _jobs.RetryAsync(answer, cancellationToken);
@@ -129,18 +129,20 @@ internal sealed class SnapshotAdoption(
         return AtOnce;
     }
 
-    private static Problem? FailureOf(V1KvSnapshot snapshot, V1JobCondition? failed, JobResult answer)
+    private static Assessment? FailureOf(V1KvSnapshot snapshot, V1JobCondition? failed, JobResult answer)
     {
         string location = SnapshotStorage.Of(snapshot).Location;
         if (answer.Failure is JobFailure.FileMissing or JobFailure.NoOwner or JobFailure.OtherOwner)
         {
-            return new Problem("FileMissing", $"This KvSnapshot was restored, but its file is not at {location}. " +
+            return Assessment.Problem(
+                "FileMissing",
+                $"This KvSnapshot was restored, but its file is not at {location}. " +
                 "To take a new snapshot, create another KvSnapshot.");
         }
 
         return failed is not null
-            ? new Problem("JobFailed", $"The file {location} could not be verified, and is kept: " +
-                (answer.Trouble ?? failed.Message))
+            ? Assessment.Problem("JobFailed", $"The file {location} could not be verified, and is kept: " +
+                (answer.Problem ?? failed.Message))
             : null;
     }
 

@@ -7,7 +7,6 @@ using Kv.Operator.Backups.Schedules;
 using Kv.Operator.Backups.Snapshots.Deletion;
 using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Clusters.Configuration;
-using Kv.Operator.Clusters.Status;
 using Kv.Operator.Resources.Jobs;
 
 namespace Kv.Operator.Backups.Snapshots;
@@ -30,7 +29,7 @@ public sealed class SnapshotReconciler(
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan AtOnce = TimeSpan.FromMilliseconds(50);
 
-    private readonly SnapshotPrerequisites _obstacles = new(client);
+    private readonly SnapshotPrerequisites _prerequisites = new(client);
     private readonly DeletionWithFinalizer _removal = new(client, events, defaults, clock);
     private readonly AutomaticRuns _runs = new(client, events);
     private readonly SnapshotFolders _folders = new(client);
@@ -84,9 +83,9 @@ public sealed class SnapshotReconciler(
         if (job is not null)
             return await FollowAsync(snapshot, cluster, job, cancellationToken);
 
-        if (await _obstacles.FindAsync(snapshot, cluster, layout, cancellationToken) is not { } obstacle)
+        if (await _prerequisites.FindAsync(snapshot, cluster, layout, cancellationToken) is not { } problem)
             return await BeginAsync(snapshot, layout, cancellationToken);
-        return await AwaitAsync(snapshot, obstacle.Reason, obstacle.Message, cancellationToken);
+        return await AwaitAsync(snapshot, problem.Reason, problem.Message, cancellationToken);
     }
 
     /// <summary>Reports why the snapshot is pending. Fails it at its deadline, because it blocks later snapshots.
@@ -198,11 +197,11 @@ public sealed class SnapshotReconciler(
             return Soon;
         if (answer.OtherOwner is { } owner)
             return await ResolveCollisionAsync(snapshot, cluster, job, owner, cancellationToken);
-        string? trouble = answer.Trouble ?? (answer.HasPods ? null : snapshot.Status?.JobProblem);
+        string? problem = answer.Problem ?? (answer.HasPods ? null : snapshot.Status?.JobProblem);
         if (await _jobs.EndIfLateAsync(job, answer, SnapshotJob.DeadlineOf(snapshot), cancellationToken) is { } failed)
         {
             string reason = failed.Reason == "DeadlineExceeded" ? "DeadlineExceeded" : "JobFailed";
-            string why = trouble ?? failed.Message ?? "its Job reported no reason";
+            string why = problem ?? failed.Message ?? "its Job reported no reason";
             await _writer.ReportAsync(
                 snapshot, SnapshotReport.Failed, reason, $"The snapshot failed: {why}", cancellationToken);
             return null;
@@ -210,12 +209,12 @@ public sealed class SnapshotReconciler(
 
         if (!JobConditions.IsComplete(job))
         {
-            string message = trouble is not null
-                ? SnapshotReport.Troubled(job, trouble)
+            string message = problem is not null
+                ? SnapshotReport.DescribeProblem(job, problem)
                 : $"The Job {job.Name()} is taking the snapshot.";
             await _writer.ReportAsync(
                 snapshot, SnapshotReport.Running, "Running", message, cancellationToken,
-                status => status.JobProblem = trouble);
+                status => status.JobProblem = problem);
             await _jobs.RetryAsync(answer, cancellationToken);
             return Recheck;
         }

@@ -82,7 +82,7 @@ internal sealed class SnapshotStatusWriter(IKubernetesClient client, ISnapshotEv
         {
             return await client.PatchAsync(snapshot, recorded, cancellationToken);
         }
-        catch (KubernetesException refused) when (refused.IsForbidden || refused.IsInvalid)
+        catch (KubernetesException exception) when (exception.IsForbidden || exception.IsInvalid)
         {
             return snapshot; // A policy must not stop backups. Without the record, a Job reads the file.
         }

@@ -8,7 +8,6 @@ using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Memory;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Observing.Readers;
-using Kv.Operator.Clusters.Planning.Context;
 using Kv.Operator.Clusters.Preparing;
 using Kv.Operator.Clusters.Volumes;
 using Kv.Operator.Members;
@@ -42,7 +41,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
             ClusterAction.RemoveFinalizer => SetFinalizerAsync(layout, isWanted: false, cancellationToken),
             ClusterAction.CreateVolume create => CreateVolumeAsync(layout, observation, create, cancellationToken),
             ClusterAction.MarkVolume mark => ChangeVolumeAsync(
-                layout, mark.Member, mark.Uid, claim => Mark(layout, claim, mark.ClusterId), cancellationToken),
+                layout, mark.Member, mark.Uid, claim => MarkVolume(layout, claim, mark.ClusterId), cancellationToken),
             ClusterAction.GrowVolume grow => ChangeVolumeAsync(
                 layout, grow.Member, grow.Uid, claim => Grow(layout, claim), cancellationToken),
             ClusterAction.RetainVolume retain => ChangeVolumeAsync(
@@ -90,7 +89,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
             await client.CreateAsync(trial, OwnWrites.DryRun, cancellationToken);
             return true;
         }
-        catch (KubernetesException refused) when (refused.IsRefusal)
+        catch (KubernetesException exception) when (exception.IsRefusal)
         {
             return false;
         }
@@ -138,9 +137,9 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
             await calls.CompactAsync(member, cancellationToken);
             state.CompactionFailure = null;
         }
-        catch (MemberCallException failure)
+        catch (MemberCallException exception)
         {
-            state.CompactionFailure = (observation.Observed.Now, failure.Message);
+            state.CompactionFailure = (observation.Observed.Now, exception.Message);
             throw;
         }
     }
@@ -266,7 +265,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         {
             await client.CreateAsync(trial, OwnWrites.DryRun, cancellationToken);
         }
-        catch (KubernetesException full) when (old is not null && full.IsOverQuota)
+        catch (KubernetesException exception) when (old is not null && exception.IsOverQuota)
         {
             if (!await PodQuotaUsage.FitsInPlaceOfAsync(client, trial, old, cancellationToken))
                 throw;
@@ -338,7 +337,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         claim.SetAnnotation(Names.Home, ClaimHome.Of(layout, claim).ToString());
     }
 
-    private static void Mark(ClusterLayout layout, V1PersistentVolumeClaim claim, ulong clusterId)
+    private static void MarkVolume(ClusterLayout layout, V1PersistentVolumeClaim claim, ulong clusterId)
     {
         claim.SetAnnotation(Names.InitializedFor, RecordConverter.FormatId(clusterId));
         claim.SetAnnotation(Names.Home, ClaimHome.Of(layout, claim).ToString());
@@ -349,7 +348,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         claim.SetLabel(Names.Retained, null);
         claim.SetAnnotation(Names.Fenced, null);
         claim.SetAnnotation(Names.Standby, null);
-        Mark(layout, claim, clusterId);
+        MarkVolume(layout, claim, clusterId);
     }
 
     private static void TakeCopy(ClusterLayout layout, V1PersistentVolumeClaim claim, ClusterAction.TakeCopy take)
@@ -445,7 +444,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         {
             await client.CreateAsync(entity, OwnWrites.Real, cancellationToken);
         }
-        catch (KubernetesException there) when (there.IsAlreadyExists)
+        catch (KubernetesException exception) when (exception.IsAlreadyExists)
         {
         }
     }

@@ -70,11 +70,11 @@ internal sealed class DefaultMemory(IKubernetesClient client)
         {
             return (await client.CreateAsync(pod, OwnWrites.DryRun, cancellationToken), false);
         }
-        catch (KubernetesException refused) when (
-            refused.IsForbidden || refused.IsInvalid || refused.IsAlreadyExists ||
-            refused.Code == HttpStatusCode.BadRequest)
+        catch (KubernetesException exception) when (
+            exception.IsForbidden || exception.IsInvalid || exception.IsAlreadyExists ||
+            exception.Code == HttpStatusCode.BadRequest)
         {
-            return (null, refused.IsOverQuota);
+            return (null, exception.IsOverQuota);
         }
     }
 }

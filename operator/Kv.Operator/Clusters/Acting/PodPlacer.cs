@@ -108,7 +108,7 @@ internal sealed class PodPlacer(IKubernetesClient client)
         {
             return await client.GetAsync<V1PersistentVolume>(name, cancellationToken: cancellationToken);
         }
-        catch (KubernetesException refused) when (refused.IsForbidden)
+        catch (KubernetesException exception) when (exception.IsForbidden)
         {
             return null;
         }

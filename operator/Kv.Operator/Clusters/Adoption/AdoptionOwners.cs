@@ -12,10 +12,10 @@ namespace Kv.Operator.Clusters.Adoption;
 internal static partial class AdoptionOwners
 {
     /// <param name="others">The members that the adoption would remove.</param>
-    public static async Task<List<(Obstacle, string)>> FindAsync(
+    public static async Task<List<(BlockReason, string)>> FindAsync(
         IKubernetesClient client, MemberListItem[] others, CancellationToken cancellationToken)
     {
-        List<(Obstacle, string)> found = [];
+        List<(BlockReason, string)> found = [];
         IEnumerable<(string, string)> owners = others.Select(line => MemberUrl().Match(line.PeerUrl))
             .Where(url => url.Success).Select(url => (url.Groups["name"].Value, url.Groups["space"].Value));
         foreach ((string name, string space) in owners.Distinct())
@@ -25,14 +25,14 @@ internal static partial class AdoptionOwners
             {
                 if (await client.GetAsync<V1KvCluster>(name, space, cancellationToken) is not null)
                 {
-                    found.Add((Obstacle.EtcdMismatch,
+                    found.Add((BlockReason.EtcdMismatch,
                         $"spec.bootstrap.fromEtcd.endpoints leads to members of {owner}, which cannot be adopted. " +
                         "To copy its data, restore one of its snapshots."));
                 }
             }
-            catch (KubernetesException refused) when (refused.IsForbidden)
+            catch (KubernetesException exception) when (exception.IsForbidden)
             {
-                found.Add((Obstacle.EtcdMismatch,
+                found.Add((BlockReason.EtcdMismatch,
                     $"spec.bootstrap.fromEtcd.endpoints leads to members that may belong to {owner}. " +
                     "If they do not, allow the operator to get kvclusters there."));
             }

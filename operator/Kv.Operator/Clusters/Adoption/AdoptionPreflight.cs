@@ -1,7 +1,6 @@
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Access.Certificates;
-using Kv.Operator.Access.Credentials;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Members;
@@ -11,11 +10,11 @@ namespace Kv.Operator.Clusters.Adoption;
 /// <summary>Finds what would stall an adoption or cut off etcd's clients, before the first member is added.</summary>
 internal sealed class AdoptionPreflight(IKubernetesClient client, ClusterLayout layout)
 {
-    private readonly List<(Obstacle Kind, string Text)> _found = [];
+    private readonly List<(BlockReason Kind, string Text)> _found = [];
 
     /// <param name="members">etcd's member list; empty if no member returned it.</param>
     /// <param name="token">A token that etcd has issued; null if the operator needed none.</param>
-    public async Task<List<(Obstacle Kind, string Text)>> RunAsync(
+    public async Task<List<(BlockReason Kind, string Text)>> RunAsync(
         MemberListItem[] members, MemberReport[] reports, string? token, CancellationToken cancellationToken)
     {
         CheckMembers(members, reports);
@@ -24,7 +23,7 @@ internal sealed class AdoptionPreflight(IKubernetesClient client, ClusterLayout 
         foreach (string name in ServiceAliases.Of(layout))
         {
             if (await client.GetAsync<V1Service>(name, layout.Namespace, cancellationToken) is { } service)
-                Mismatch(ServiceAliases.ObstacleOf(service, layout));
+                Mismatch(ServiceAliases.ProblemOf(service, layout));
         }
 
         string[] urls = [.. members.SelectMany(line => line.ClientUrls)];
@@ -49,7 +48,7 @@ internal sealed class AdoptionPreflight(IKubernetesClient client, ClusterLayout 
             }
             else if (reports.All(report => report.Answer.Id != line.Id))
             {
-                _found.Add((Obstacle.EtcdUnreachable,
+                _found.Add((BlockReason.EtcdUnreachable,
                     $"The etcd member {name} is unhealthy, or the operator cannot reach it. Repair the member, or " +
                     "add its client URL to spec.bootstrap.fromEtcd.endpoints."));
             }
@@ -103,6 +102,6 @@ internal sealed class AdoptionPreflight(IKubernetesClient client, ClusterLayout 
     private void Mismatch(string? text)
     {
         if (text is not null)
-            _found.Add((Obstacle.EtcdMismatch, text));
+            _found.Add((BlockReason.EtcdMismatch, text));
     }
 }

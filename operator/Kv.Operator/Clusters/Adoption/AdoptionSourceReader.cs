@@ -38,9 +38,9 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
             return new SourceObservation(new ObservedSource(record.ClusterId), [], []);
 
         EtcdSource spec = layout.Spec.Bootstrap!.FromEtcd!;
-        (TlsCredentials? trust, string? fault) = await TrustAsync(layout, spec, cancellationToken);
-        if (fault is not null)
-            return new SourceObservation(Summarize(0, [(Obstacle.EtcdUntrusted, fault)]), [], []);
+        (TlsCredentials? trust, string? problem) = await TrustAsync(layout, spec, cancellationToken);
+        if (problem is not null)
+            return new SourceObservation(Summarize(0, [(BlockReason.EtcdUntrusted, problem)]), [], []);
 
         AddressRanges? ranges = layout.Defaults.AdoptionRanges;
         Asked[] named = await AskAsync(spec.Endpoints, trust, ranges, cancellationToken);
@@ -56,8 +56,8 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
                     (others is null || others.Any(line => line.Id == report.Answer.Id)))
                 .DistinctBy(each => each.Report!.Answer.Id),
         ];
-        string? advice = all.Any(each => each.Fault is { IsDenied: true }) ? access.OnDeniedBySource(layout) : null;
-        List<(Obstacle, string)> found =
+        string? advice = all.Any(each => each.Problem is { IsDenied: true }) ? access.OnDeniedBySource(layout) : null;
+        List<(BlockReason, string)> found =
         [
             .. await AdoptionOwners.FindAsync(client, others ?? [], cancellationToken),
             .. Judge(id, record.ClusterId, named, good, advice),
@@ -71,22 +71,22 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
             [.. good.Select(each => Rename(each.Report!))]);
     }
 
-    private static ObservedSource Summarize(ulong id, List<(Obstacle Kind, string Text)> found)
+    private static ObservedSource Summarize(ulong id, List<(BlockReason Kind, string Text)> found)
     {
         const int ShownMax = 32;
         string[] texts = [.. found.Select(each => each.Text).Take(ShownMax)];
         return new ObservedSource(id)
         {
-            Obstacle = found.Count > 0 ? found[0].Kind : null,
-            Trouble = string.Join(' ', texts.Select((text, at) => texts.Length > 1 ? $"({at + 1}) {text}" : text)),
-            Troubles = texts,
+            BlockReason = found.Count > 0 ? found[0].Kind : null,
+            Problem = string.Join(' ', texts.Select((text, at) => texts.Length > 1 ? $"({at + 1}) {text}" : text)),
+            Problems = texts,
         };
     }
 
-    private async Task<List<(Obstacle, string)>> PreflightAsync(
+    private async Task<List<(BlockReason, string)>> PreflightAsync(
         ClusterLayout layout, MemberListItem[] others, Asked[] good, CancellationToken cancellationToken)
     {
-        List<(Obstacle, string)> found = [];
+        List<(BlockReason, string)> found = [];
         try
         {
             // Some versions tell any caller their status, so only this shows whether the login is good enough.
@@ -96,10 +96,10 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
                 throw new MemberCallException(denial);
             }
         }
-        catch (MemberCallException denied)
+        catch (MemberCallException exception)
         {
-            found.Add((Obstacle.EtcdUnreachable,
-                $"etcd denied the operator access: {denied.Message}. {access.OnDeniedBySource(layout)}"));
+            found.Add((BlockReason.EtcdUnreachable,
+                $"etcd denied the operator access: {exception.Message}. {access.OnDeniedBySource(layout)}"));
         }
 
         MemberReport[] reports = [.. good.Select(each => each.Report!)];
@@ -108,13 +108,13 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
     }
 
     /// <param name="advice">What to do about a rejected login; null if none was rejected.</param>
-    private static IEnumerable<(Obstacle, string)> Judge(
+    private static IEnumerable<(BlockReason, string)> Judge(
         ulong id, ulong latched, Asked[] named, Asked[] good, string? advice)
     {
         if (Array.Find(named, each => each.Report is { } report && report.Answer.ClusterId != id) is { } another)
         {
             string theirs = RecordConverter.FormatId(another.Report!.Answer.ClusterId);
-            yield return (Obstacle.EtcdIsAnother,
+            yield return (BlockReason.EtcdIsAnother,
                 $"{another.Endpoint.Address} belongs to the etcd cluster {theirs}, not to " +
                 $"{RecordConverter.FormatId(id)}. Check spec.bootstrap.fromEtcd.endpoints.");
         }
@@ -122,38 +122,39 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
         if (Array.Find(good, each => !IsKnown(each.Report!.Answer.Version))?.Report!.Answer is { } unknown)
         {
             string known = string.Join(", ", Known.Select(version => version.ToString(fieldCount: 2)));
-            yield return (Obstacle.EtcdUnsupported,
+            yield return (BlockReason.EtcdUnsupported,
                 $"The etcd cluster runs version {unknown.Version}, which cannot be adopted. " +
                 $"Supported versions: {known}.");
         }
 
-        Asked? silent = Array.Find(named, each => each.Fault is { IsUntrusted: true })
-            ?? Array.Find(named, each => each.Fault is { IsDenied: true })
-            ?? Array.Find(named, each => each.Fault is not null);
-        if (good.Length == 0 && silent is { Fault: { } fault })
+        Asked? silent = Array.Find(named, each => each.Problem is { IsUntrusted: true })
+            ?? Array.Find(named, each => each.Problem is { IsDenied: true })
+            ?? Array.Find(named, each => each.Problem is not null);
+        if (good.Length == 0 && silent is { Problem: { } problem })
         {
-            yield return (fault.IsUntrusted ? Obstacle.EtcdUntrusted : Obstacle.EtcdUnreachable, fault.IsDenied
-                ? $"The etcd member {silent.Endpoint.Address} denied the operator access: {fault.Message}. {advice}"
+            BlockReason reason = problem.IsUntrusted ? BlockReason.EtcdUntrusted : BlockReason.EtcdUnreachable;
+            yield return (reason, problem.IsDenied
+                ? $"The etcd member {silent.Endpoint.Address} denied the operator access: {problem.Message}. {advice}"
                 : "The operator cannot connect to the etcd cluster. Check spec.bootstrap.fromEtcd. " +
-                    $"Error from {silent.Endpoint.Address}: {fault.Message}");
+                    $"Error from {silent.Endpoint.Address}: {problem.Message}");
         }
         else if (latched == 0 && good.All(each => each.Report!.Members is null))
         {
-            yield return (Obstacle.EtcdUnreachable,
+            yield return (BlockReason.EtcdUnreachable,
                 "The reachable etcd members have no quorum. Repair the etcd cluster first.");
         }
     }
 
     /// <summary>Checks that the original members use the same peer URL scheme. Otherwise a new member could never catch
     /// up.</summary>
-    private static IEnumerable<(Obstacle, string)> JudgePeers(ClusterLayout layout, MemberListItem[] others)
+    private static IEnumerable<(BlockReason, string)> JudgePeers(ClusterLayout layout, MemberListItem[] others)
     {
         string what = layout.HasPeerTls
             ? "does not use TLS. Recreate this KvCluster without spec.tls.peer."
             : "uses TLS. Recreate this KvCluster with spec.tls.peer and certificates from etcd's peer CA.";
         return others
             .Where(line => !line.PeerUrl.StartsWith($"{layout.PeerScheme}:", StringComparison.OrdinalIgnoreCase))
-            .Take(1).Select(line => (Obstacle.EtcdUntrusted, $"The etcd cluster's peer URL {line.PeerUrl} {what}"));
+            .Take(1).Select(line => (BlockReason.EtcdUntrusted, $"The etcd cluster's peer URL {line.PeerUrl} {what}"));
     }
 
     private static bool IsKnown(string version) =>
@@ -196,13 +197,13 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
         {
             return new Asked(endpoint, await calls.AskForeignAsync(endpoint, cancellationToken), null);
         }
-        catch (MemberCallException fault)
+        catch (MemberCallException exception)
         {
-            return new Asked(endpoint, null, fault);
+            return new Asked(endpoint, null, exception);
         }
     }
 
-    private async Task<(TlsCredentials? Trust, string? Fault)> TrustAsync(
+    private async Task<(TlsCredentials? Trust, string? Problem)> TrustAsync(
         ClusterLayout layout, EtcdSource spec, CancellationToken cancellationToken)
     {
         if (spec.TlsSecret is not { } name)
@@ -219,7 +220,7 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
             : (null, $"The Secret {name} must have both tls.crt and tls.key, or neither.");
     }
 
-    private sealed record Asked(MemberEndpoint Endpoint, MemberReport? Report, MemberCallException? Fault);
+    private sealed record Asked(MemberEndpoint Endpoint, MemberReport? Report, MemberCallException? Problem);
 }
 
 /// <summary>The result of querying an etcd cluster being adopted.</summary>

@@ -22,7 +22,7 @@ internal sealed class ServiceAliases(IKubernetesClient client)
     public static IList<string> Of(ClusterLayout layout) => layout.Spec.ClientService?.Aliases ?? [];
 
     /// <summary>Why a Service cannot be taken over; null if it can.</summary>
-    public static string? ObstacleOf(V1Service service, ClusterLayout layout)
+    public static string? ProblemOf(V1Service service, ClusterLayout layout)
     {
         string name = service.Name();
         if (name == layout.ClientService || name == layout.PeerService)
@@ -45,7 +45,7 @@ internal sealed class ServiceAliases(IKubernetesClient client)
     }
 
     /// <returns>Whether all aliases lead to the cluster's members.</returns>
-    /// <exception cref="ObstacleException">A Service cannot be taken over.</exception>
+    /// <exception cref="BlockedException">A Service cannot be taken over.</exception>
     public async Task<bool> KeepAsync(
         ClusterLayout layout, ConcurrentDictionary<string, string> applied, CancellationToken cancellationToken)
     {
@@ -82,8 +82,8 @@ internal sealed class ServiceAliases(IKubernetesClient client)
             return;
         }
 
-        if (ObstacleOf(found, layout) is { } obstacle)
-            throw new ObstacleException(Obstacle.ForeignObject, obstacle);
+        if (ProblemOf(found, layout) is { } problem)
+            throw new BlockedException(BlockReason.ForeignObject, problem);
         IDictionary<string, string> selector = found.Spec.Selector ?? new Dictionary<string, string>();
         if (selector.ToHashSet().SetEquals(wanted.Spec.Selector!) && found.GetLabel(Names.Cluster) == layout.Name)
             return;

@@ -87,7 +87,7 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
     /// <summary>Whether the cluster is sealed by its own promotion. Only the seal of a source is in status.seal.
     /// </summary>
     public bool AwaitsSecondMember => cluster.Status?.Seal?.Step is not (SealStep.Sealing or SealStep.Sealed) &&
-        cluster.Status?.Problems?.Any(each => each.Reason == nameof(Obstacle.Sealed)) == true;
+        cluster.Status?.Problems?.Any(each => each.Reason == nameof(BlockReason.Sealed)) == true;
 
     public int LeaseWaitSeconds => Spec.Standby?.LeaseWaitSeconds ?? StandbySpec.DefaultLeaseWaitSeconds;
 

@@ -4,7 +4,6 @@ using Kv.Kubernetes;
 using Kv.Kubernetes.Informers;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
-using Kv.Operator.Backups.Schedules;
 using Kv.Operator.Backups.Snapshots.Deletion;
 using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Clusters.Configuration;
@@ -50,7 +49,7 @@ public sealed class DeletionWatch(
             await client.GetAsync<V1Namespace>(@namespace, cancellationToken: cancellationToken);
             _canVerify = true;
         }
-        catch (KubernetesException refused) when (refused.IsForbidden)
+        catch (KubernetesException exception) when (exception.IsForbidden)
         {
             Volatile.Write(ref _nextAccessCheckTicks, (clock.GetUtcNow() + AfterDenial).UtcTicks);
         }
@@ -95,10 +94,10 @@ public sealed class DeletionWatch(
                 isDone = await CleanAsync(deletion, cancellationToken);
                 deletion.DueAt = now + Recheck;
             }
-            catch (KubernetesException refused)
+            catch (KubernetesException exception)
             {
                 events.Publish(deletion.Entity, isWarning: true, "DeletionBlocked",
-                    $"The API server rejected the cleanup, which will be retried: {refused.Status.Message}");
+                    $"The API server rejected the cleanup, which will be retried: {exception.Status.Message}");
             }
             finally
             {
@@ -113,18 +112,18 @@ public sealed class DeletionWatch(
         if (deletion.Entity is V1KvSnapshot snapshot)
         {
             return await Snapshots.StartAsync(
-                snapshot, await FindDoubtAsync(deletion, SnapshotDefinition, cancellationToken), cancellationToken);
+                snapshot, await FindProblemAsync(deletion, SnapshotDefinition, cancellationToken), cancellationToken);
         }
 
         var cluster = (V1KvCluster)deletion.Entity;
         string? reasonToKeep = cluster.Spec.Storage.Retention.WhenDeleted == VolumeRetention.Retain
             ? "spec.storage.retention.whenDeleted is Retain"
-            : await FindDoubtAsync(deletion, ClusterDefinition, cancellationToken);
+            : await FindProblemAsync(deletion, ClusterDefinition, cancellationToken);
         return await _clusters.AdvanceAsync(new ClusterLayout(cluster, defaults), reasonToKeep, cancellationToken);
     }
 
     /// <returns>Null if the deletion was certainly aimed at the object itself.</returns>
-    private async Task<string?> FindDoubtAsync(
+    private async Task<string?> FindProblemAsync(
         Deletion deletion, string definition, CancellationToken cancellationToken)
     {
         if (deletion.WasMissed)

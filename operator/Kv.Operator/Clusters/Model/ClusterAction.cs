@@ -2,7 +2,7 @@ namespace Kv.Operator.Clusters.Model;
 
 /// <summary>Why the operator is blocked until a user intervenes or conditions change. Each value is a condition reason
 /// and is documented in docs/troubleshooting.md.</summary>
-public enum Obstacle
+public enum BlockReason
 {
     InvalidSpec,
     ForeignObject,
@@ -79,7 +79,7 @@ public abstract record ClusterAction(string Why)
         public override bool IsPassive => true;
     }
 
-    public sealed record Blocked(Obstacle Obstacle, string Why) : ClusterAction(Why)
+    public sealed record Blocked(BlockReason BlockReason, string Why) : ClusterAction(Why)
     {
         public override bool IsPassive => true;
     }

@@ -1,5 +1,3 @@
-using Kv.Operator.Clusters.Planning.Context;
-
 namespace Kv.Operator.Clusters.Model;
 
 /// <summary>The decisions that the operator saves in a cluster's status because it cannot derive them from observation.

@@ -45,7 +45,7 @@ public sealed record DesiredCluster
     public string? Seal { get; init; }
 
     /// <summary>Null unless the archive says that a standby has taken over.</summary>
-    public Replacement? Replacement { get; init; }
+    public SeenSourceNotice? SourceNotice { get; init; }
 
     /// <summary>Whether the members hibernate because of that, although spec.hibernated does not ask for it.</summary>
     public bool StopsItself { get; init; }

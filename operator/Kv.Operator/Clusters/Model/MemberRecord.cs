@@ -1,5 +1,3 @@
-using Kv.Operator.Clusters.Planning.Context;
-
 namespace Kv.Operator.Clusters.Model;
 
 /// <summary>The lifecycle phase of a member.</summary>

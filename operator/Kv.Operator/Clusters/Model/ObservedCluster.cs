@@ -129,13 +129,13 @@ public sealed record MemberEntry(ulong Id, string Member, string PeerUrl)
 public sealed record ObservedSource(ulong ClusterId)
 {
     /// <summary>The problem that blocks the adoption, if any.</summary>
-    public Obstacle? Obstacle { get; init; }
+    public BlockReason? BlockReason { get; init; }
 
-    /// <summary>Describes the obstacle for users.</summary>
-    public string Trouble { get; init; } = "";
+    /// <summary>Describes the problem for users.</summary>
+    public string Problem { get; init; } = "";
 
-    /// <summary>The same, with one entry for each obstacle.</summary>
-    public IReadOnlyList<string> Troubles { get; init; } = [];
+    /// <summary>The same, with one entry for each problem.</summary>
+    public IReadOnlyList<string> Problems { get; init; } = [];
 }
 
 /// <summary>The status that one member reported.</summary>

@@ -69,7 +69,7 @@ public sealed record ObservedPod(string Member, string Uid, string Version)
     public int Crashes { get; init; }
 
     /// <summary>Whether something other than its data explains why it fails, such as memory or a sidecar.</summary>
-    public bool HasExternalFault { get; init; }
+    public bool HasExternalProblem { get; init; }
 
     /// <summary>Whether the kubelet has yet to start kv-node. Such a pod says nothing about its data.</summary>
     public bool AwaitsStart { get; init; }
@@ -113,7 +113,7 @@ public sealed record ObservedPod(string Member, string Uid, string Version)
     /// <summary>Whether its node takes no new pods. Known only for a pod that is not ready.</summary>
     public bool IsNodeCordoned { get; init; }
 
-    public PodProblem Trouble { get; init; }
+    public PodProblem Problem { get; init; }
 
     /// <summary>The problem as described by Kubernetes.</summary>
     public string ProblemText { get; init; } = "";

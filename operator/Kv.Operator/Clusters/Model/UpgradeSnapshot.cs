@@ -43,7 +43,7 @@ public sealed record ObservedUpgradeSnapshot(bool IsOurs)
     public DateTimeOffset? EndedAt { get; init; }
 
     /// <summary>Why the snapshot is waiting or has failed; empty if no problem is known.</summary>
-    public string Trouble { get; init; } = "";
+    public string Problem { get; init; } = "";
 
     /// <summary>Whether the kubelet cannot get the image of its Job.</summary>
     public bool LacksImage { get; init; }

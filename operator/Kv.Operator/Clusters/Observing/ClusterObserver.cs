@@ -184,9 +184,9 @@ public sealed class ClusterObserver(
         {
             return (await calls.AskAsync(member, cause => _failures[member.Member] = cause, cancellationToken), null);
         }
-        catch (MemberCallException denied)
+        catch (MemberCallException exception)
         {
-            return (null, denied.Message);
+            return (null, exception.Message);
         }
     }
 

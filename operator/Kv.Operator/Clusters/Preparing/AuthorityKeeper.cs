@@ -45,17 +45,17 @@ internal sealed class AuthorityKeeper(IKubernetesClient client, IClusterObjects 
             if (!hasAuthority || await KeepAsync(layout.AuthoritySecret) is not null)
                 reconcileState.Applied[MemoryKey] = state;
         }
-        catch (KubernetesException refused) when (!refused.IsConflict)
+        catch (KubernetesException exception) when (!exception.IsConflict)
         {
             // A policy or a broken webhook must not stop repairs. At worst, a resumed cluster gets a new CA.
-            if (refused.IsForbidden)
+            if (exception.IsForbidden)
                 reconcileState.Applied[MemoryKey] = state;
         }
     }
 
     /// <summary>Call this when a KvCluster takes over the CA of an earlier one. Its manifest usually lacks the last
     /// rotation request, and that difference must not start a rotation.</summary>
-    public static void MarkRotationHandled(V1Secret secret, ClusterLayout layout) =>
+    public static void RecordRotationHandled(V1Secret secret, ClusterLayout layout) =>
         secret.SetAnnotation(Names.RotateAuthority, layout.Cluster.GetAnnotation(Names.RotateAuthority) ?? "");
 
     private static bool SetOwners(V1Secret secret, ClusterLayout layout, V1PersistentVolumeClaim[] claims)
@@ -68,7 +68,7 @@ internal sealed class AuthorityKeeper(IKubernetesClient client, IClusterObjects 
         secret.SetAnnotation(Names.ClusterUid, layout.Uid);
         secret.Metadata.OwnerReferences = [layout.Cluster.MakeOwnerReference(), .. claims.Select(ReferenceTo)];
         if (!isOurs && secret.Name() == layout.AuthoritySecret)
-            MarkRotationHandled(secret, layout);
+            RecordRotationHandled(secret, layout);
         return true;
     }
 

@@ -36,10 +36,10 @@ internal sealed class ClaimKeeper(IKubernetesClient client)
             {
                 await client.PatchAsync(claim, changed, cancellationToken);
             }
-            catch (KubernetesException refused)
+            catch (KubernetesException exception)
             {
                 // A policy or a broken webhook must not stop repairs. A refusal is retried when the claim changes.
-                if (refused.IsForbidden)
+                if (exception.IsForbidden)
                     state.Applied[key] = claim.ResourceVersion();
             }
         }

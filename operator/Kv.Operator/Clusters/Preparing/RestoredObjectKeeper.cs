@@ -72,7 +72,7 @@ internal sealed class RestoredObjectKeeper(IKubernetesClient client)
 
         Own(layout, entity);
         if (entity is V1Secret secret && entity.Name() == layout.AuthoritySecret)
-            AuthorityKeeper.MarkRotationHandled(secret, layout);
+            AuthorityKeeper.RecordRotationHandled(secret, layout);
         return true;
     }
 }

@@ -67,9 +67,9 @@ public sealed class SharedObjectsReconciler(IKubernetesClient client)
             await keeping;
             return null;
         }
-        catch (Exception refused) when (refused is KubernetesException or ObstacleException)
+        catch (Exception exception) when (exception is KubernetesException or BlockedException)
         {
-            return ExceptionDispatchInfo.Capture(refused);
+            return ExceptionDispatchInfo.Capture(exception);
         }
     }
 
@@ -118,8 +118,8 @@ public sealed class SharedObjectsReconciler(IKubernetesClient client)
         TEntity? existing = await client.GetAsync<TEntity>(desired.Name(), desired.Namespace(), cancellationToken);
         if (existing is not null && !IsOurs(existing, desired))
         {
-            throw new ObstacleException(
-                Obstacle.ForeignObject,
+            throw new BlockedException(
+                BlockReason.ForeignObject,
                 $"The {EntityKind.Of<TEntity>().Kind} {desired.Name()} already exists and does not belong to this " +
                 "cluster. Delete it, or give the KvCluster another name.");
         }

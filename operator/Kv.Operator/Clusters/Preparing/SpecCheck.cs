@@ -58,9 +58,9 @@ internal sealed class SpecCheck(IKubernetesClient client, OperatorDefaults defau
             await client.CreateAsync(pod, OwnWrites.DryRun, cancellationToken);
             return null;
         }
-        catch (KubernetesException refused)
+        catch (KubernetesException exception)
         {
-            return refused;
+            return exception;
         }
     }
 }

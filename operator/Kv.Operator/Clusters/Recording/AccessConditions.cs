@@ -1,7 +1,7 @@
 using k8s.Models;
-using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Observing.Readers;
 using Kv.Operator.Clusters.Status;
 using Kv.Operator.Members;
@@ -50,7 +50,7 @@ public static class AccessConditions
         void Add(string type, string reason, string message) => own.Add(StatusWriter.Condition(
             layout.Cluster.Status?.Conditions,
             type,
-            Verdict.True(reason, message),
+            Assessment.True(reason, message),
             observation.Observed.Now.UtcDateTime,
             layout.Cluster.Generation() ?? 0));
     }
@@ -70,7 +70,7 @@ public static class AccessConditions
         }
     }
 
-    internal static bool IsFault(ConnectionFailure failure, V1ContainerStatus? node, bool isAdvancing, DateTime now)
+    internal static bool IsProblem(ConnectionFailure failure, V1ContainerStatus? node, bool isAdvancing, DateTime now)
     {
         // The container's state explains the problem better than the failed connection does.
         if (node?.State?.Running is not { } running)
@@ -92,6 +92,6 @@ public static class AccessConditions
         V1ContainerStatus? node =
             pod?.Status.ContainerStatuses?.FirstOrDefault(each => each.Name == MemberPod.Container);
         bool isAdvancing = observation.Observed.Pods.Any(each => each.Member == member && each.IsAdvancing);
-        return IsFault(failure, node, isAdvancing, observation.Observed.Now.UtcDateTime);
+        return IsProblem(failure, node, isAdvancing, observation.Observed.Now.UtcDateTime);
     }
 }

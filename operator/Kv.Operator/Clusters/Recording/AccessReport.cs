@@ -27,7 +27,7 @@ internal static class AccessReport
         step = step with { IsLockedOut = isLockedOut };
         if (observation.Denial is not { } denial || step.Desired is not { IsPaused: false, Problem: null })
             return step;
-        var denied = new ClusterAction.Blocked(Obstacle.AccessDenied, denial);
+        var denied = new ClusterAction.Blocked(BlockReason.AccessDenied, denial);
         return step.Action is ClusterAction.Nothing || step.IsLastResort || (isLockedOut && step.Action.IsPassive)
             ? step with { Action = denied }
             : step with { Beside = step.Beside ?? denied };

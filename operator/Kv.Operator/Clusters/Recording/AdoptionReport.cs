@@ -21,7 +21,7 @@ internal static class AdoptionReport
         return new KvAdoptionStatus
         {
             Phase = PhaseOf(context),
-            Obstacles = context.Observed.Source is { Troubles: [_, ..] all } ? [.. all] : null,
+            Obstacles = context.Observed.Source is { Problems: [_, ..] all } ? [.. all] : null,
             AdoptedAt = context.Observed.Record.AdoptedAt?.UtcDateTime,
             ForeignMembers = context.IsAdopting && !isListed
                 ? before?.ForeignMembers

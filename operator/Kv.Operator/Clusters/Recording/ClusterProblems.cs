@@ -13,42 +13,45 @@ internal static class ClusterProblems
     /// <summary>These cost data or writes, so they come first, in this order.</summary>
     private static readonly string[] Worst =
     [
-        nameof(Obstacle.DataLost), nameof(Obstacle.Corrupt), nameof(Obstacle.QuorumLost), nameof(Obstacle.Replaced),
-        nameof(Obstacle.StoreFull), nameof(Obstacle.Sealed),
+        nameof(BlockReason.DataLost), nameof(BlockReason.Corrupt), nameof(BlockReason.QuorumLost),
+        nameof(BlockReason.Replaced), nameof(BlockReason.StoreFull), nameof(BlockReason.Sealed),
     ];
 
     /// <summary>What blocks the step comes first. That one is the reason of Degraded, for which scripts wait.</summary>
-    public static Problem[] Of(PlanContext context, Step step)
+    public static Assessment[] Of(PlanContext context, Step step)
     {
-        IEnumerable<Problem> all = From(step.Action, step.Beside)
+        IEnumerable<Assessment> all = From(step.Action, step.Beside)
             .Concat(OfMembers(context, step))
             .Concat(OfLaterRules(context))
-            .Concat(step.AdoptionDelay is { } delay ? [new Problem("AdoptionDelayed", delay)] : []);
+            .Concat(step.AdoptionDelay is { } delay ? [Assessment.Problem("AdoptionDelayed", delay)] : []);
         return [.. all.Distinct()];
     }
 
     /// <summary>The list for the status, the worst first.</summary>
-    public static KvProblem[]? Rank(Problem[] problems) => problems.Length == 0 ? null :
+    public static KvProblem[]? Rank(Assessment[] problems) => problems.Length == 0 ? null :
     [
         .. problems.OrderBy(RankOf).Take(KvProblem.CountMax)
             .Select(each => new KvProblem { Reason = each.Reason, Message = each.Message }),
     ];
 
-    private static int RankOf(Problem problem) =>
+    private static int RankOf(Assessment problem) =>
         Worst.Contains(problem.Reason) ? Array.IndexOf(Worst, problem.Reason) : Worst.Length;
 
     // An invalid spec harms no member. It has the condition SpecValid.
-    private static IEnumerable<Problem> From(params ClusterAction?[] actions) => actions
+    private static IEnumerable<Assessment> From(params ClusterAction?[] actions) => actions
         .OfType<ClusterAction.Blocked>()
-        .Where(blocked => blocked.Obstacle != Obstacle.InvalidSpec)
-        .Select(blocked => new Problem(blocked.Obstacle.ToString(), blocked.Why));
+        .Where(blocked => blocked.BlockReason != BlockReason.InvalidSpec)
+        .Select(blocked => Assessment.Problem(blocked.BlockReason.ToString(), blocked.Why));
 
-    private static IEnumerable<Problem> OfMembers(PlanContext context, Step step)
+    private static IEnumerable<Assessment> OfMembers(PlanContext context, Step step)
     {
         foreach (MemberContext member in context.Members)
         {
-            if (member.Pod is { Trouble: not PodProblem.None } pod)
-                yield return new Problem($"Pod{pod.Trouble}", $"Pod {pod.Member} is not running: {pod.ProblemText}");
+            if (member.Pod is { Problem: not PodProblem.None } pod)
+            {
+                yield return Assessment.Problem(
+                    $"Pod{pod.Problem}", $"Pod {pod.Member} is not running: {pod.ProblemText}");
+            }
         }
 
         // Members that sleep, or that the operator cannot ask, are not known to be down.
@@ -58,19 +61,22 @@ internal static class ClusterProblems
             foreach (MemberContext member in context.Ready.Where(IsSilent))
             {
                 string state = member.Pod is null ? "has no pod." : "is unhealthy. Check its pod and its log.";
-                yield return new Problem("MemberDown", $"{member.Name} {state}");
+                yield return Assessment.Problem("MemberDown", $"{member.Name} {state}");
             }
         }
 
         if (context.IsReplacing)
-            yield return new Problem("MemberReplacing", "A member has failed. Its replacement does not vote yet.");
+        {
+            yield return Assessment.Problem(
+                "MemberReplacing", "A member has failed. Its replacement does not vote yet.");
+        }
     }
 
     private static bool IsSilent(MemberContext member) =>
-        !member.IsHealthy && member.Pod is not { Trouble: not PodProblem.None };
+        !member.IsHealthy && member.Pod is not { Problem: not PodProblem.None };
 
     /// <summary>What the rules that only report would say if the plan reached them.</summary>
-    private static IEnumerable<Problem> OfLaterRules(PlanContext context)
+    private static IEnumerable<Assessment> OfLaterRules(PlanContext context)
     {
         bool isMeantToServe = context is { HasFormed: true, Desired: { IsDeleting: false, Problem: null } } &&
             StatusReport.SleepOf(context) is null;

@@ -24,7 +24,7 @@ public static class Conditions
     ];
 
     public static void Write(
-        ClusterLayout layout, PlanContext context, Step step, Exposure exposure, KvClusterStatus status)
+        ClusterLayout layout, PlanContext context, Step step, Assessment exposure, KvClusterStatus status)
     {
         var writer = new Writer(layout.Cluster.Generation() ?? 0, context.Now, status.Conditions ?? []);
         var blocked = step.Action as ClusterAction.Blocked;
@@ -34,7 +34,7 @@ public static class Conditions
         writer.Set("SpecValid", problem is null, problem is null ? "Valid" : "InvalidSpec", problem ?? "");
         writer.Set("Paused", context.Desired.IsPaused, context.Desired.IsPaused ? "Paused" : "NotPaused", "");
         Available(writer, context, step);
-        string reason = blocked?.Obstacle.ToString() ?? step.Reason.ToString();
+        string reason = blocked?.BlockReason.ToString() ?? step.Reason.ToString();
 
         // A sleeping cluster or a standby is not ready, but Helm and Flux must not wait for it.
         if (step is not { Reason: ProgressReason.Hibernated or ProgressReason.Standby, Action: ClusterAction.Nothing })
@@ -43,15 +43,15 @@ public static class Conditions
         writer.Set("Progressing", isMoving, reason, step.Message);
         Degraded(writer, ClusterProblems.Of(context, step), status);
         writer.Set("MembersUpdated", RolloutProgress.Of(context));
-        writer.Set("StorageReady", StorageProblems.ToVerdict(context, status.Members ?? []));
+        writer.Set("StorageReady", StorageProblems.Assess(context, status.Members ?? []));
         Adoption(writer, context);
         Sleep(writer, context);
         Protection(writer, step.IsProtected);
         if (FaultTolerance.Of(context, status) is { } tolerance)
-            writer.Set(FaultTolerance.ConditionType, tolerance.IsTolerant, tolerance.Reason, tolerance.Message);
+            writer.Set(FaultTolerance.ConditionType, tolerance);
         if (LeaderPlace.Of(context, layout.Cluster.Spec.PreferredLeaderZones) is { } place)
-            writer.Set(LeaderPlace.ConditionType, place.IsPreferred, place.Reason, place.Message);
-        writer.Set(Exposure.ConditionType, exposure.IsOpen, exposure.Reason, exposure.Message);
+            writer.Set(LeaderPlace.ConditionType, place);
+        writer.Set(Exposure.ConditionType, exposure);
         status.Conditions = ConditionList.Replace(
             status.Conditions,
             condition => OwnTypes.Contains(condition.Type),
@@ -71,7 +71,7 @@ public static class Conditions
         // A cluster being recovered from a snapshot was available before, so report an outage rather than Forming.
         string reason = !context.HasFormed && context.Observed.Record.Recovery is null
             ? step.IsStandby ? Standby : "Forming"
-            : step.Action is ClusterAction.Blocked { Obstacle: Obstacle.DataLost } ? "DataLost"
+            : step.Action is ClusterAction.Blocked { BlockReason: BlockReason.DataLost } ? "DataLost"
             : StatusReport.SleepOf(context) is not null ? Hibernated : "QuorumLost";
         writer.Set("Available", false, reason, step.Message);
     }
@@ -91,7 +91,7 @@ public static class Conditions
             writer.Set(DeletionProtection.ConditionType, on, on ? "Enforced" : "PolicyMissing", on ? "" : Missing);
     }
 
-    private static void Degraded(Writer writer, Problem[] problems, KvClusterStatus status)
+    private static void Degraded(Writer writer, Assessment[] problems, KvClusterStatus status)
     {
         status.Problems = ClusterProblems.Rank(problems);
         if (problems is [var first, ..])
@@ -117,9 +117,9 @@ public static class Conditions
         public List<V1Condition> Written { get; } = [];
 
         public void Set(string type, bool isTrue, string reason, string message) =>
-            Set(type, Verdict.Of(isTrue, reason, message));
+            Set(type, Assessment.Of(isTrue, reason, message));
 
-        public void Set(string type, Verdict verdict) =>
-            Written.Add(StatusWriter.Condition(before, type, verdict, now.UtcDateTime, generation));
+        public void Set(string type, Assessment assessment) =>
+            Written.Add(StatusWriter.Condition(before, type, assessment, now.UtcDateTime, generation));
     }
 }

@@ -43,9 +43,9 @@ public sealed class DeletionProtection
                 cancellationToken);
             return false;
         }
-        catch (KubernetesException refused) when (refused.IsRefusal || refused.IsServerFault)
+        catch (KubernetesException exception) when (exception.IsRefusal || exception.IsServerFault)
         {
-            return refused.Message.Contains("deletion protection is enforced", StringComparison.Ordinal);
+            return exception.Message.Contains("deletion protection is enforced", StringComparison.Ordinal);
         }
     }
 }

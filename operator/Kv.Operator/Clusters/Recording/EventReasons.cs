@@ -21,7 +21,7 @@ public static class EventReasons
 
     public static string Of(ClusterAction action) => action switch
     {
-        ClusterAction.Blocked blocked => blocked.Obstacle.ToString(),
+        ClusterAction.Blocked blocked => blocked.BlockReason.ToString(),
         ClusterAction.Nothing => "Nothing",
         ClusterAction.Wait => "Wait",
         ClusterAction.AddFinalizer => "TakeInHand",

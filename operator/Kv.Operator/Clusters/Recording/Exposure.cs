@@ -9,31 +9,28 @@ namespace Kv.Operator.Clusters.Recording;
 
 /// <summary>The <c>Open</c> condition: whether a caller can reach the data without the right credentials. A
 /// requirement counts only when all pods run with it. The reasons are documented in docs/security.md.</summary>
-public sealed record Exposure(bool IsOpen, string Reason, string Message)
+public static class Exposure
 {
     public const string ConditionType = "Open";
 
-    private static readonly Exposure ClientPortOpen = new(
-        true,
+    private static readonly Assessment ClientPortOpen = Assessment.True(
         nameof(ClientPortOpen),
         "Anyone who can reach the client port can read and write all data. Require client certificates, enable " +
         "authentication, or restrict the port with spec.networkPolicy.clientsFrom.");
 
-    private static readonly Exposure PeerPortOpen = new(
-        true,
+    private static readonly Assessment PeerPortOpen = Assessment.True(
         nameof(PeerPortOpen),
         "The peer port accepts plain text, so anyone who can reach it can read and change data. " +
         "Set spec.tls.peer or spec.networkPolicy.enabled.");
 
-    private static readonly Exposure NetworkPolicyOnly = new(
-        false,
+    private static readonly Assessment NetworkPolicyOnly = Assessment.False(
         nameof(NetworkPolicyOnly),
         "The cluster relies on its NetworkPolicy. It is open if the network plugin does not enforce policies.");
 
-    private static readonly Exposure CredentialsRequired = new(
-        false, nameof(CredentialsRequired), "The client port and the peer port require credentials.");
+    private static readonly Assessment CredentialsRequired = Assessment.False(
+        nameof(CredentialsRequired), "The client port and the peer port require credentials.");
 
-    public static Exposure Of(ClusterLayout layout, Observation observation)
+    public static Assessment Of(ClusterLayout layout, Observation observation)
     {
         V1Pod[] pods =
         [
@@ -52,7 +49,7 @@ public sealed record Exposure(bool IsOpen, string Reason, string Message)
         if (!checksCertificates && observation.IsAuthEnabled is null && before is not null &&
             before.ObservedGeneration == layout.Cluster.Generation())
         {
-            return new Exposure(before.Status == "True", before.Reason ?? "", before.Message ?? "");
+            return Assessment.Of(before.Status == "True", before.Reason ?? "", before.Message ?? "");
         }
 
         bool checksClients = checksCertificates || observation.IsAuthEnabled == true;
@@ -61,7 +58,7 @@ public sealed record Exposure(bool IsOpen, string Reason, string Message)
         if (!RefusesPlainText(TlsPort.Peer))
             return policy is null ? PeerPortOpen : NetworkPolicyOnly;
         if (AdviceForPeers(layout, pods) is { } advice)
-            return new Exposure(true, "PeerPortShared", $"The peer port accepts any certificate from its CA. {advice}");
+            return Assessment.True("PeerPortShared", $"The peer port accepts any certificate from its CA. {advice}");
         return checksClients ? CredentialsRequired : NetworkPolicyOnly;
     }
 

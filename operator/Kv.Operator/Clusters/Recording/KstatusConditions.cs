@@ -20,13 +20,13 @@ internal static class KstatusConditions
         // spec or an unsupported version, and never for a runtime failure.
         if (step.Action is not ClusterAction.Blocked
             {
-                Obstacle: Obstacle.InvalidSpec or Obstacle.UnsupportedVersion,
+                BlockReason: BlockReason.InvalidSpec or BlockReason.UnsupportedVersion,
             } blocked)
         {
             return conditions;
         }
 
-        var stall = Verdict.True(blocked.Obstacle.ToString(), blocked.Why);
+        var stall = Assessment.True(blocked.BlockReason.ToString(), blocked.Why);
         return conditions.Append(
             StatusWriter.Condition(before, "Stalled", stall, now.UtcDateTime, conditions[0].ObservedGeneration));
     }

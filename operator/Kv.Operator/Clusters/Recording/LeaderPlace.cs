@@ -5,19 +5,19 @@ namespace Kv.Operator.Clusters.Recording;
 
 /// <summary>The <c>LeaderPreferred</c> condition: whether the leader runs in one of <c>spec.preferredLeaderZones</c>.
 /// It does not affect <c>Ready</c>.</summary>
-public sealed record LeaderPlace(bool IsPreferred, string Reason, string Message)
+public static class LeaderPlace
 {
     public const string ConditionType = "LeaderPreferred";
 
     /// <returns>Null without preferred zones, or without a leader among the members.</returns>
-    public static LeaderPlace? Of(PlanContext context, IList<string>? zones)
+    public static Assessment? Of(PlanContext context, IList<string>? zones)
     {
         if (zones is not { Count: > 0 } || context.Members.FirstOrDefault(each => each.IsLeader) is not { } leader)
             return null;
         MemberContext[] preferred =
             [.. context.Voters.Where(each => each.Place is { Zone.Length: > 0 } place && zones.Contains(place.Zone))];
         if (preferred.Contains(leader))
-            return new(true, "InPreferredZone", "");
+            return Assessment.True("InPreferredZone", "");
         if (preferred.Length == 0)
         {
             IEnumerable<string> found = context.Voters.Select(each =>
@@ -31,6 +31,6 @@ public sealed record LeaderPlace(bool IsPreferred, string Reason, string Message
             ? Not("OlderRelease", "priorities need kv-node 10.4.0 or later")
             : Not("AwaitingHandover", "it has not handed over yet. If that lasts, its log gives the reason");
 
-        LeaderPlace Not(string reason, string why) => new(false, reason, $"{leader.Name} leads, because {why}.");
+        Assessment Not(string reason, string why) => Assessment.False(reason, $"{leader.Name} leads, because {why}.");
     }
 }

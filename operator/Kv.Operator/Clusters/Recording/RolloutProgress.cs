@@ -1,6 +1,6 @@
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Planning.Context;
 using Kv.Operator.Clusters.Planning.Rules;
-using Kv.Operator.Clusters.Status;
 
 namespace Kv.Operator.Clusters.Recording;
 
@@ -8,7 +8,7 @@ namespace Kv.Operator.Clusters.Recording;
 /// </summary>
 internal static class RolloutProgress
 {
-    public static Verdict Of(PlanContext context)
+    public static Assessment Of(PlanContext context)
     {
         bool awaitsSnapshot = UpgradeRules.AwaitingSnapshot(context) is not null;
         string[] outdated =
@@ -18,10 +18,10 @@ internal static class RolloutProgress
                 .Select(member => member.Name),
         ];
         if (outdated.Length == 0)
-            return Verdict.True("AllUpdated", "");
+            return Assessment.True("AllUpdated", "");
 
         string text = $"These members still have outdated settings: {string.Join(", ", outdated)}.";
-        return Verdict.False("Outdated", HoldOf(context) is { } hold ? $"{text} The rollout waits {hold}." : text);
+        return Assessment.False("Outdated", HoldOf(context) is { } hold ? $"{text} The rollout waits {hold}." : text);
     }
 
     /// <summary>Whether it last served with other settings, and is still without a working pod that has the new ones.

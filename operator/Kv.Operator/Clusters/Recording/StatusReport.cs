@@ -202,10 +202,11 @@ public static class StatusReport
     {
         _ when context.Desired.IsDeleting => "Deleting",
         _ when context.Desired.IsPaused => "Paused",
-        (ClusterAction.Blocked { Obstacle: Obstacle.InvalidSpec }, _) => "Invalid",
+        (ClusterAction.Blocked { BlockReason: BlockReason.InvalidSpec }, _) => "Invalid",
         _ when step.IsStandby => nameof(ProgressReason.Standby),
         (_, { HasFormed: false }) => "Forming",
-        (not ClusterAction.Blocked { Obstacle: Obstacle.DataLost }, _) when SleepOf(context) is { } sleep => sleep,
+        (not ClusterAction.Blocked { BlockReason: BlockReason.DataLost }, _) when SleepOf(context) is { } sleep =>
+            sleep,
         (_, { Quorum.Holds: false }) when !step.IsLockedOut => "Unavailable",
         (ClusterAction.Blocked, _) => "Blocked",
         (ClusterAction.Nothing, _) => "Running",

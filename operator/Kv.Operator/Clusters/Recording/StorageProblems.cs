@@ -2,7 +2,6 @@ using Kv.Operator.Api;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Planning.Context;
 using Kv.Operator.Clusters.Planning.Rules;
-using Kv.Operator.Clusters.Status;
 
 namespace Kv.Operator.Clusters.Recording;
 
@@ -14,21 +13,21 @@ internal static class StorageProblems
     /// <summary>Builds the condition. A low memory request changes its reason and its message, but leaves it true.
     /// Many clusters have outgrown the default request and serve well, and a false condition would fail the scripts
     /// that wait for it.</summary>
-    public static Verdict ToVerdict(PlanContext context, IList<KvMemberStatus> lines)
+    public static Assessment Assess(PlanContext context, IList<KvMemberStatus> lines)
     {
-        Problem[] failures = [.. FindFailures(context, lines)];
-        Problem[] all = [.. failures, .. FindLowRequest(context, lines)];
+        Assessment[] failures = [.. FindFailures(context, lines)];
+        Assessment[] all = [.. failures, .. FindLowRequest(context, lines)];
         if (all is [])
-            return Verdict.Of(true, "AllBound", "");
+            return Assessment.Of(true, "AllBound", "");
 
         string message = string.Join(' ', all.Select(each => each.Message)).Trim();
-        return Verdict.Of(failures is [], all[0].Reason, message);
+        return Assessment.Of(failures is [], all[0].Reason, message);
     }
 
     /// <summary>Finds what makes the condition false, the most urgent problem first.</summary>
     /// <param name="lines">The members' status. Its sizes ignore small changes and outlast a restart, so the warnings
     /// do not flap.</param>
-    private static IEnumerable<Problem> FindFailures(PlanContext context, IList<KvMemberStatus> lines)
+    private static IEnumerable<Assessment> FindFailures(PlanContext context, IList<KvMemberStatus> lines)
     {
         if (OfVolumes(context) is { } problem)
             yield return problem;
@@ -36,7 +35,7 @@ internal static class StorageProblems
         long file = lines.Max(line => line.DbSize) ?? 0;
         if (context.Ready.Any(member => !StoreSizing.FitsVolume(2 * file, member.Volume?.CapacityBytes ?? 0)))
         {
-            yield return new Problem(
+            yield return Assessment.Problem(
                 "LowSpace",
                 "A volume has no room for a second database. If its member needs a snapshot or a repair, it is " +
                 "replaced. Set spec.storage.quota, and raise spec.storage.size to 2.5 times that.");
@@ -45,7 +44,7 @@ internal static class StorageProblems
         long data = lines.Max(line => line.DbSizeInUse) ?? 0;
         if (context.Ready.Any(member => !StoreSizing.FitsMemory(data, member.Pod?.MemoryLimitBytes ?? 0)))
         {
-            yield return new Problem(
+            yield return Assessment.Problem(
                 LowMemory,
                 "The data is larger than 80% of a member's memory limit. Reads become slow when it no longer " +
                 "fits. Raise spec.resources.limits.memory, or delete keys and compact.");
@@ -53,14 +52,14 @@ internal static class StorageProblems
     }
 
     /// <summary>The kubelet counts the active page cache as used memory, and the page cache holds the data.</summary>
-    private static IEnumerable<Problem> FindLowRequest(PlanContext context, IList<KvMemberStatus> lines)
+    private static IEnumerable<Assessment> FindLowRequest(PlanContext context, IList<KvMemberStatus> lines)
     {
         long data = lines.Max(line => line.DbSizeInUse) ?? 0;
         IEnumerable<ObservedPod> pods = context.Ready.Select(member => member.Pod).OfType<ObservedPod>();
         if (pods.All(pod => StoreSizing.FitsMemory(data, RequestToCompare(pod))))
             yield break;
 
-        yield return new Problem(
+        yield return Assessment.Problem(
             LowMemory,
             "The data is larger than 80% of a member's memory request. A node that is short of memory may evict " +
             "the member, regardless of the disruption budget. Raise spec.resources.requests.memory to at least " +
@@ -76,21 +75,21 @@ internal static class StorageProblems
         _ => StoreSizing.DefaultRequestMebibytes << 20,
     };
 
-    private static Problem? OfVolumes(PlanContext context)
+    private static Assessment? OfVolumes(PlanContext context)
     {
         if (context.Ready.FirstOrDefault(member => !member.HasData) is { } lost)
-            return new Problem("VolumeLost", $"The volume of {lost.Name} is lost or being deleted.");
+            return Assessment.Problem("VolumeLost", $"The volume of {lost.Name} is lost or being deleted.");
 
         ObservedVolume[] volumes = [.. context.Ready.Select(member => member.Volume).OfType<ObservedVolume>()];
         bool isSmall = volumes.Any(volume => volume.RequestedBytes < context.Desired.VolumeBytes);
         if (isSmall && !context.Observed.CanVolumesGrow)
-            return new Problem("CannotGrow", "The storage class does not allow volume expansion.");
+            return Assessment.Problem("CannotGrow", "The storage class does not allow volume expansion.");
 
         ObservedVolume? growing = volumes.FirstOrDefault(volume => VolumeRules.IsGrowing(context, volume));
         if (isSmall || growing is not null)
-            return new Problem("Growing", growing?.ProblemText ?? "");
+            return Assessment.Problem("Growing", growing?.ProblemText ?? "");
         return context.Desired.Problem is null && VolumeRules.DescribeOversized(context) is { } oversized
-            ? new Problem("CannotShrink", oversized)
+            ? Assessment.Problem("CannotShrink", oversized)
             : null;
     }
 }

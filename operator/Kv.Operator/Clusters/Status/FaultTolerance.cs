@@ -8,24 +8,24 @@ namespace Kv.Operator.Clusters.Status;
 
 /// <summary>The <c>FaultTolerant</c> condition: whether the voters are placed so that the quorum survives the loss of
 /// any one node or zone. It does not affect <c>Ready</c>, because a small Kubernetes cannot meet it.</summary>
-public sealed record FaultTolerance(bool IsTolerant, string Reason, string Message)
+public static class FaultTolerance
 {
     public const string ConditionType = "FaultTolerant";
 
     private const string TooFewMembers = nameof(TooFewMembers);
 
     /// <summary>Whether too many voters share a node or zone, so that moving a member could help.</summary>
-    internal bool IsCrowded => !IsTolerant && Reason != TooFewMembers;
+    internal static bool IsCrowded(Assessment? tolerance) => tolerance is { IsTrue: false, Reason: not TooFewMembers };
 
     /// <returns>Null if the placement is not known.</returns>
-    public static FaultTolerance? Of(PlanContext context, KvClusterStatus? before)
+    public static Assessment? Of(PlanContext context, KvClusterStatus? before)
     {
         if (!context.HasFormed || context.IsAdopting)
             return null;
         MemberContext[] voters =
             [.. context.Members.Where(member => member.IsVoter || member.Record.Phase == MemberPhase.Ready)];
         if (voters.Length < 3)
-            return new FaultTolerance(false, TooFewMembers, DescribeTooFew(context));
+            return Assessment.False(TooFewMembers, DescribeTooFew(context));
 
         if (FindCrowd(voters, place => place.Node) is { } node)
             return Crowded(context, "SharedNode", $"the node {node.Key}", node);
@@ -36,11 +36,11 @@ public sealed record FaultTolerance(bool IsTolerant, string Reason, string Messa
         }
 
         if (voters.All(member => member.Place is not null))
-            return new FaultTolerance(true, "Spread", "");
+            return Assessment.True("Spread", "");
 
         // A restarting member has no node for a moment. Keep the last condition, so that an alert's timer is not reset.
         return ConditionOf(before) is { Reason: not TooFewMembers } last
-            ? new FaultTolerance(last.Status == "True", last.Reason ?? "", last.Message ?? "")
+            ? Assessment.Of(last.Status == "True", last.Reason ?? "", last.Message ?? "")
             : null;
     }
 
@@ -52,9 +52,8 @@ public sealed record FaultTolerance(bool IsTolerant, string Reason, string Messa
         .GroupBy(member => domainOf(member.Place!), member => member.Name)
         .FirstOrDefault(domain => domain.Key.Length > 0 && domain.Count() > Placement.ToleratedOf(voters.Length));
 
-    private static FaultTolerance Crowded(
-        PlanContext context, string reason, string domain, IEnumerable<string> members) => new(
-            false,
+    private static Assessment Crowded(
+        PlanContext context, string reason, string domain, IEnumerable<string> members) => Assessment.False(
             reason,
             $"The loss of {domain} would cost the quorum, because it runs {string.Join(", ", members)}. " +
             DescribeNextStep(context));

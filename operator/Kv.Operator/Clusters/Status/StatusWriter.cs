@@ -2,6 +2,7 @@ using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
+using Kv.Operator.Clusters.Model;
 
 namespace Kv.Operator.Clusters.Status;
 
@@ -47,23 +48,23 @@ internal static class StatusWriter
     public static V1Condition? ConditionOf(V1KvCluster cluster, string type) =>
         cluster.Status?.Conditions?.FirstOrDefault(each => each.Type == type);
 
-    public static V1Condition Condition(V1KvCluster cluster, string type, Verdict verdict, DateTime now) =>
-        Condition(cluster.Status?.Conditions, type, verdict, now, generation: null);
+    public static V1Condition Condition(V1KvCluster cluster, string type, Assessment assessment, DateTime now) =>
+        Condition(cluster.Status?.Conditions, type, assessment, now, generation: null);
 
     /// <param name="before">The stored conditions. If the status is unchanged, lastTransitionTime is kept.</param>
     public static V1Condition Condition(
         IEnumerable<V1Condition>? before,
         string type,
-        Verdict verdict,
+        Assessment assessment,
         DateTime now,
         long? generation) => new()
         {
             Type = type,
-            Status = verdict.Status,
-            Reason = verdict.Reason,
-            Message = verdict.Message,
+            Status = assessment.Status,
+            Reason = assessment.Reason,
+            Message = assessment.Message,
             ObservedGeneration = generation,
-            LastTransitionTime = before?.FirstOrDefault(each => each.Type == type && each.Status == verdict.Status)
+            LastTransitionTime = before?.FirstOrDefault(each => each.Type == type && each.Status == assessment.Status)
                 ?.LastTransitionTime ?? now,
         };
 }

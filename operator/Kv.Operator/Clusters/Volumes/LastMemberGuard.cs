@@ -52,7 +52,7 @@ public sealed class LastMemberGuard
                 await client.GetAsync<V1PersistentVolume>(name, cancellationToken: cancellationToken);
             return _isLocal[name] = StrandedVolumes.IsLocal(volume, claim);
         }
-        catch (KubernetesException refused) when (refused.IsForbidden)
+        catch (KubernetesException exception) when (exception.IsForbidden)
         {
             return _isLocal[name] = false; // a namespace-scoped operator may lack this permission
         }

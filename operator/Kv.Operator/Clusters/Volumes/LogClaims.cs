@@ -16,7 +16,7 @@ namespace Kv.Operator.Clusters.Volumes;
 /// has lost acknowledged writes.</summary>
 internal sealed class LogClaims(IKubernetesClient client)
 {
-    /// <exception cref="ObstacleException">The name is taken.</exception>
+    /// <exception cref="BlockedException">The name is taken.</exception>
     public async Task CreateAsync(ClusterLayout layout, string member, CancellationToken cancellationToken)
     {
         if (layout.Spec.Storage.Log is not { } spec)
@@ -29,8 +29,8 @@ internal sealed class LogClaims(IKubernetesClient client)
             ?? await client.CreateAsync(claim, OwnWrites.Real, cancellationToken);
         if (found.GetAnnotation(Names.ClusterUid) != layout.Uid || found.DeletionTimestamp() is not null)
         {
-            throw new ObstacleException(
-                Obstacle.ForeignObject,
+            throw new BlockedException(
+                BlockReason.ForeignObject,
                 $"The PersistentVolumeClaim {found.Name()} already exists, and is being deleted or does not belong " +
                 "to this cluster. Delete it if its data is not needed, or give the KvCluster another name.");
         }

@@ -21,9 +21,10 @@ internal sealed class StrandedVolumes(IKubernetesClient client, TimeProvider clo
         ObservedPod observed, V1Pod pod, V1PersistentVolumeClaim? claim, CancellationToken cancellationToken)
     {
         V1PodCondition? scheduled = pod.Status.Conditions?.FirstOrDefault(each => each.Type == "PodScheduled");
-        bool isInDoubt = observed.Trouble == PodProblem.Unschedulable && claim?.Spec.VolumeName is { Length: > 0 } &&
+        bool mayBeStranded = observed.Problem == PodProblem.Unschedulable &&
+            claim?.Spec.VolumeName is { Length: > 0 } &&
             scheduled?.LastTransitionTime is { } since && clock.GetUtcNow().UtcDateTime - since >= WaitTimeout;
-        return isInDoubt ? await FindAsync(claim!, cancellationToken) : (false, null);
+        return mayBeStranded ? await FindAsync(claim!, cancellationToken) : (false, null);
     }
 
     /// <summary>The same for a claim, whatever its pod does.</summary>
@@ -47,7 +48,7 @@ internal sealed class StrandedVolumes(IKubernetesClient client, TimeProvider clo
             DateTimeOffset?[] down = [.. nodes.Select(NodeHealth.DownSince)];
             return (hosts.Length > 0 && nodes.Count == 0, down.All(each => each is not null) ? down.Max() : null);
         }
-        catch (KubernetesException refused) when (refused.IsForbidden)
+        catch (KubernetesException exception) when (exception.IsForbidden)
         {
             return (null, null);
         }

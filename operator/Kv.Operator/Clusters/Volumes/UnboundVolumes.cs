@@ -14,7 +14,7 @@ internal static class UnboundVolumes
     public static async Task<ObservedPod> ExplainAsync(
         ObservedPod pod, V1PersistentVolumeClaim? claim, IKubernetesClient client, CancellationToken cancellationToken)
     {
-        bool isWaiting = pod.Trouble == PodProblem.Unschedulable && claim is not null &&
+        bool isWaiting = pod.Problem == PodProblem.Unschedulable && claim is not null &&
             string.IsNullOrEmpty(claim.Spec.VolumeName);
         if (!isWaiting)
             return pod;
@@ -40,7 +40,7 @@ internal static class UnboundVolumes
                 ? null
                 : "there is no default storage class";
         }
-        catch (KubernetesException refused) when (refused.IsForbidden)
+        catch (KubernetesException exception) when (exception.IsForbidden)
         {
             return null; // a namespace-scoped operator may lack this permission
         }

@@ -15,15 +15,15 @@ internal sealed class CacheShrinker
 
     /// <summary>It exists only in the cache. A colon keeps the API server from accepting it in a real object.
     /// </summary>
-    private const string SettledMark = "cache:settled";
+    private const string SettledAnnotation = "cache:settled";
 
-    private static readonly Dictionary<string, string> OnlyMark = new() { [SettledMark] = "" };
+    private static readonly Dictionary<string, string> OnlySettled = new() { [SettledAnnotation] = "" };
 
     private readonly ConcurrentDictionary<(Type Type, string Json), object> _shared = new();
 
     /// <summary>Whether a cached snapshot was finished and up to date; see <see cref="SnapshotReconciler.IsSettled"/>.
     /// </summary>
-    public static bool IsSettled(V1KvSnapshot cached) => cached.GetAnnotation(SettledMark) is not null;
+    public static bool IsSettled(V1KvSnapshot cached) => cached.GetAnnotation(SettledAnnotation) is not null;
 
     /// <summary>Each cluster keeps dozens of finished snapshots, which differ in little but their names and times.
     /// </summary>
@@ -31,7 +31,7 @@ internal sealed class CacheShrinker
     {
         if (!SnapshotReconciler.IsSettled(snapshot) || snapshot.DeletionTimestamp() is not null)
             return;
-        snapshot.Metadata.Annotations = OnlyMark;
+        snapshot.Metadata.Annotations = OnlySettled;
         snapshot.Metadata.Labels = Share(snapshot.Metadata.Labels);
         snapshot.Spec = Share(snapshot.Spec);
         KvSnapshotStatus whole = snapshot.Status;

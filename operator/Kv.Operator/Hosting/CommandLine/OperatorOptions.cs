@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Net;
 using Kv.Operator.Access.Certificates;
-using Kv.Operator.Access.Credentials;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Members;
@@ -124,7 +123,7 @@ public sealed record OperatorOptions
 
     /// <summary>Parses the options and collects all errors instead of stopping at the first.</summary>
     public static OperatorOptions Parse(
-        IReadOnlyList<string> arguments, Func<string, string?> environment, out IReadOnlyList<string> faults)
+        IReadOnlyList<string> arguments, Func<string, string?> environment, out IReadOnlyList<string> problems)
     {
         var found = new List<string>();
         var options = new OperatorOptions();
@@ -150,7 +149,7 @@ public sealed record OperatorOptions
                 found.Add($"The flag {parts[0]} needs a value.");
         }
 
-        faults = found;
+        problems = found;
         return options;
     }
 
@@ -159,7 +158,7 @@ public sealed record OperatorOptions
         string name,
         string value,
         Func<OperatorOptions, string, OperatorOptions> set,
-        List<string> faults)
+        List<string> problems)
     {
         try
         {
@@ -167,7 +166,7 @@ public sealed record OperatorOptions
         }
         catch (FormatException)
         {
-            faults.Add($"Invalid value '{value}' for {name}.");
+            problems.Add($"Invalid value '{value}' for {name}.");
             return options;
         }
     }

@@ -17,7 +17,7 @@ public abstract class ClusterPartController(Func<V1KvCluster, bool> hasPart) : I
             TimeSpan? again = hasPart(entity) ? await ReconcilePartAsync(entity, cancellationToken) : null;
             return ReconciliationResult<V1KvCluster>.Success(entity, again);
         }
-        catch (KubernetesException conflict) when (conflict.IsConflict)
+        catch (KubernetesException exception) when (exception.IsConflict)
         {
             // The cluster controller writes the same status, most often while the cluster forms.
             return ReconciliationResult<V1KvCluster>.Success(entity, TimeSpan.FromMilliseconds(200));

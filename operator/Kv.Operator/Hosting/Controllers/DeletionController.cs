@@ -74,9 +74,9 @@ internal sealed class DeletionController : IEntityController<V1Job>, IAsyncDispo
             {
                 await _deletions.AdvanceAsync(_stop.Token);
             }
-            catch (Exception failure)
+            catch (Exception exception)
             {
-                Log.CleanupFailed(logger, failure.Message);
+                Log.CleanupFailed(logger, exception.Message);
             }
         }
     }

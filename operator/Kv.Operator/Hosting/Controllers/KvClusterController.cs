@@ -52,7 +52,7 @@ public sealed class KvClusterController(
                 await StampAsync(entity, pause, cancellationToken);
             return ReconciliationResult<V1KvCluster>.Success(entity, again ?? otherwise);
         }
-        catch (KubernetesException conflict) when (conflict.IsConflict)
+        catch (KubernetesException exception) when (exception.IsConflict)
         {
             // A concurrent write or a stale cache caused a conflict. Reconcile again.
             return ReconciliationResult<V1KvCluster>.Success(entity, TimeSpan.FromMilliseconds(100));
@@ -68,9 +68,9 @@ public sealed class KvClusterController(
         {
             again = await reconciler.ReconcileAsync(@namespace, name, cancellationToken);
         }
-        catch (MemberCallException refused)
+        catch (MemberCallException exception)
         {
-            Log.MemberRefused(logger, $"{@namespace}/{name}", refused.Message);
+            Log.MemberRefused(logger, $"{@namespace}/{name}", exception.Message);
             again = AfterRefusal;
         }
 
@@ -89,7 +89,7 @@ public sealed class KvClusterController(
         {
             await StatusWriter.SaveAsync(client, cluster, next => next.Status.ObservedAt = now, cancellationToken);
         }
-        catch (KubernetesException outdated) when (outdated.IsConflict || outdated.IsNotFound)
+        catch (KubernetesException exception) when (exception.IsConflict || exception.IsNotFound)
         {
             // The pass has just changed the cluster. The next one tries again.
         }

@@ -3,7 +3,6 @@ using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Kubernetes.Reconciliation;
 using Kv.Operator.Api;
-using Kv.Operator.Backups.Schedules;
 using Kv.Operator.Backups.Snapshots.Deletion;
 
 namespace Kv.Operator.Hosting.Controllers;
@@ -33,7 +32,8 @@ internal sealed class UninstallGuard(IKubernetesClient client, IEntityFinalizer<
         {
             return await DeletionProbe.AskAsync(client, cluster, cancellationToken) == DeletionScope.Definition;
         }
-        catch (KubernetesException refused) when (refused.IsForbidden || refused.Code == HttpStatusCode.BadRequest)
+        catch (KubernetesException exception)
+            when (exception.IsForbidden || exception.Code == HttpStatusCode.BadRequest)
         {
             return false; // A hand-written role or a webhook may forbid the probe. Deleting must still work.
         }

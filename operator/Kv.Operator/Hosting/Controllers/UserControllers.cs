@@ -74,7 +74,7 @@ internal sealed class UserControllers
                     ? await _reconciler.ReconcileAsync(entity, users, cancellationToken)
                     : null);
         }
-        catch (KubernetesException stale) when (stale.IsConflict || stale.IsAlreadyExists)
+        catch (KubernetesException exception) when (exception.IsConflict || exception.IsAlreadyExists)
         {
             return ReconciliationResult<V1KvCluster>.Success(entity, TimeSpan.FromMilliseconds(200));
         }
@@ -109,7 +109,7 @@ internal sealed class UserControllers
             if (secret is not null && UserSecret.BelongsTo(secret, entity))
                 await _client.DeleteAsync(secret, cancellationToken);
         }
-        catch (KubernetesException refused) when (refused.IsForbidden)
+        catch (KubernetesException exception) when (exception.IsForbidden)
         {
             // The operator has lost its permissions there. That must not block the deletion.
         }

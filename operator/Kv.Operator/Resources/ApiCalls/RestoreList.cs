@@ -14,7 +14,7 @@ internal static class RestoreList
         {
             return await client.ListAsync<V1KvRestore>(@namespace, cancellationToken: cancellationToken);
         }
-        catch (KubernetesException refused) when (refused.IsForbidden || refused.IsNotFound)
+        catch (KubernetesException exception) when (exception.IsForbidden || exception.IsNotFound)
         {
             return [];
         }

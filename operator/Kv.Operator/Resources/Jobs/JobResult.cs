@@ -8,8 +8,8 @@ namespace Kv.Operator.Resources.Jobs;
 
 /// <summary>The result reported by a snapshot Job's pods.</summary>
 /// <param name="Revision">Null if no pod has taken the snapshot; the size and hash are then null too.</param>
-/// <param name="Trouble">Why the Job is stuck or has failed; null if no problem is known.</param>
-public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool IsVerified, string? Trouble)
+/// <param name="Problem">Why the Job is stuck or has failed; null if no problem is known.</param>
+public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool IsVerified, string? Problem)
 {
     private const string ErrorPrefix = "Error: ";
 
@@ -59,15 +59,15 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
         V1Pod? succeeded = own.FirstOrDefault(pod => StateOf(pod)?.Terminated is { ExitCode: 0 });
         Message? result = succeeded is null ? null : Read(StateOf(succeeded)!.Terminated!.Message);
         V1Pod[] counted = [.. own.Where(pod => job.Spec?.PodFailurePolicy is null || EvictionOf(pod) is null)];
-        string? trouble = (own, counted) switch
+        string? problem = (own, counted) switch
         {
             ([], _) => LastWarning(warnings, job.Uid(), "its pod cannot be created"),
             (_, []) => $"its pod was evicted ({EvictionOf(own[^1])!.Reason}), and has no replacement yet",
-            _ => counted.Select(pod => TroubleOf(pod) ?? WarningOf(pod, warnings)).OfType<string>().LastOrDefault(),
+            _ => counted.Select(pod => ProblemOf(pod) ?? WarningOf(pod, warnings)).OfType<string>().LastOrDefault(),
         };
         Message? error = counted.Select(pod => Read(StateOf(pod)?.Terminated?.Message))
             .LastOrDefault(message => message?.Error is not null);
-        return new JobResult(result?.Revision, result?.Size, result?.Sha256, result?.Verified == true, trouble)
+        return new JobResult(result?.Revision, result?.Size, result?.Sha256, result?.Verified == true, problem)
         {
             HasSucceeded = succeeded is not null,
             IsLocked = result?.Locked == true,
@@ -128,7 +128,7 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
             ? $"{effect} ({last.Reason}): {last.Message}"
             : null;
 
-    private static string? TroubleOf(V1Pod pod)
+    private static string? ProblemOf(V1Pod pod)
     {
         V1ContainerState? state = StateOf(pod);
         if (pod.Status is { Phase: "Failed", Message.Length: > 0 })

@@ -77,7 +77,7 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
         {
             await client.CreateAsync(job, OwnWrites.Real, cancellationToken);
         }
-        catch (KubernetesException there) when (there.IsAlreadyExists)
+        catch (KubernetesException exception) when (exception.IsAlreadyExists)
         {
             // An earlier reconcile created it.
         }
@@ -96,10 +96,10 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
             await starting;
             return null;
         }
-        catch (KubernetesException refused) when (
-            refused.IsInvalid || refused.IsForbidden || refused.Code == HttpStatusCode.BadRequest)
+        catch (KubernetesException exception) when (
+            exception.IsInvalid || exception.IsForbidden || exception.Code == HttpStatusCode.BadRequest)
         {
-            return $"The API server rejected the snapshot's Job: {refused.Status.Message}";
+            return $"The API server rejected the snapshot's Job: {exception.Status.Message}";
         }
     }
 
@@ -115,7 +115,7 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
     /// <summary>Deletes a Job that cannot start and has outdated settings, so that the caller starts another.</summary>
     public async Task<bool> DropIfStuckAsync(V1Job job, JobResult answer, ClusterLayout layout, CancellationToken token)
     {
-        bool isStuck = answer is { Trouble: not null, HasStarted: false } &&
+        bool isStuck = answer is { Problem: not null, HasStarted: false } &&
             job.GetAnnotation(Settings) is { } used && used != SettingsOf(layout);
         if (isStuck)
             await client.DeleteAsync(job, "Background", token);
@@ -149,7 +149,7 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
         V1JobCondition? failure = JobConditions.FailureOf(job);
 
         // After a drain, a Job has no pod for some seconds, and nothing shows how long the last one ran.
-        bool isBetweenPods = answer is { HasPods: false, Trouble: null };
+        bool isBetweenPods = answer is { HasPods: false, Problem: null };
         bool isIdle = !isBetweenPods && clock.GetUtcNow().UtcDateTime - answer.IdleSince >= idleMax;
         if (failure is not null || !isIdle || answer.HasSucceeded || JobConditions.IsComplete(job))
             return failure;
@@ -203,7 +203,7 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
                 await client.CreateAsync(pod, OwnWrites.DryRun, cancellationToken);
                 return choice;
             }
-            catch (KubernetesException refused) when (!refused.IsServerFault)
+            catch (KubernetesException exception) when (!exception.IsServerFault)
             {
                 // If every choice is rejected, the Job's events report why.
             }

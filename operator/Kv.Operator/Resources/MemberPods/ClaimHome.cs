@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using k8s.Models;
 using Kv.Kubernetes.Json;
-using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 

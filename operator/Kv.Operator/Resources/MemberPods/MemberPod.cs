@@ -29,7 +29,7 @@ public static class MemberPod
 
     /// <summary>Records that the member has had data. The file is in the pod, so it survives if the volume is emptied.
     /// </summary>
-    internal const string MarkerFile = "/tmp/has-data";
+    internal const string HasDataFile = "/tmp/has-data";
 
     public static V1Pod Build(
         ClusterLayout layout, string member, PodStart start, string initialCluster, bool isServing)
@@ -46,7 +46,7 @@ public static class MemberPod
 
             // A restarted container still has its bootstrap flags. The marker keeps it from bootstrapping again if its
             // volume was emptied.
-            .. start is PodStart.FormCluster or PodStart.JoinCluster ? new[] { $"--data-marker={MarkerFile}" } : [],
+            .. start is PodStart.FormCluster or PodStart.JoinCluster ? new[] { $"--data-marker={HasDataFile}" } : [],
             .. start == PodStart.Survive ? new[] { "--force-new-cluster=true" } : [],
         ];
 

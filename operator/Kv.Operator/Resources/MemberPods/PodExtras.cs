@@ -41,9 +41,9 @@ internal static class PodExtras
                 ?? Read<V1VolumeMount>(extras.VolumeMounts).Select(ProblemOf).FirstOrDefault(each => each is not null)
                 ?? extras.Flags?.Select(flag => ProblemOf(layout, flag)).FirstOrDefault(each => each is not null);
         }
-        catch (JsonException wrong)
+        catch (JsonException exception)
         {
-            return $"{part} is not valid: {wrong.Message}";
+            return $"{part} is not valid: {exception.Message}";
         }
     }
 

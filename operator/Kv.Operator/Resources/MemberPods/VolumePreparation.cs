@@ -177,7 +177,7 @@ public static class VolumePreparation
     private static string[] MemberFlags(ClusterLayout layout, string member) =>
     [
         $"--data-dir={MemberPod.DataDirectory}",
-        $"--data-marker={MemberPod.MarkerFile}",
+        $"--data-marker={MemberPod.HasDataFile}",
         $"--name={member}",
         $"--initial-cluster={member}={layout.PeerUrlOf(member)}",
         $"--initial-cluster-token={layout.Uid}",

@@ -59,7 +59,7 @@ public static class InspectionPod
         {
             return JsonNode.Parse(output ?? "") is { } result ? Parse(result, layout, member) : null;
         }
-        catch (Exception wrong) when (wrong is JsonException or InvalidOperationException or FormatException)
+        catch (Exception exception) when (exception is JsonException or InvalidOperationException or FormatException)
         {
             return null;
         }

@@ -14,5 +14,5 @@ internal sealed record KeptPod
     public V1Pod? Predecessor { get; init; }
 
     /// <summary>Why no pod runs with the wanted settings, if that is known.</summary>
-    public Problem? Problem { get; init; }
+    public Assessment? Problem { get; init; }
 }

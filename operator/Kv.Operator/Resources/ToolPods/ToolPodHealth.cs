@@ -30,9 +30,9 @@ internal static class ToolPodHealth
 
     /// <param name="resourcesField">The field of the spec that sets its memory limit.</param>
     /// <returns>Why the tool does not run; null if it does, or is merely starting.</returns>
-    public static Problem? ProblemOf(V1Pod pod, string container, string resourcesField) =>
+    public static Assessment? ProblemOf(V1Pod pod, string container, string resourcesField) =>
         CauseOf(pod, StatusOf(pod, container), resourcesField) is { } cause
-            ? new Problem("PodNotRunning", $"The pod {pod.Name()} {cause.TrimEnd('.')}.")
+            ? Assessment.Problem("PodNotRunning", $"The pod {pod.Name()} {cause.TrimEnd('.')}.")
             : null;
 
     private static string? CauseOf(V1Pod pod, V1ContainerStatus? container, string resourcesField)

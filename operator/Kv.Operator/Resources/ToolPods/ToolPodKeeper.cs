@@ -53,20 +53,20 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
 
         if (current is not null)
             return new KeptPod { Current = current, Predecessor = predecessor, Problem = ProblemOf(current, wanted) };
-        if (await wanted.FindObstacleAsync() is { } obstacle)
-            return new KeptPod { Predecessor = predecessor, Problem = obstacle };
+        if (await wanted.FindProblemAsync() is { } problem)
+            return new KeptPod { Predecessor = predecessor, Problem = problem };
         try
         {
             return await ReplaceAsync(layout, wanted, predecessor, pods, token);
         }
-        catch (KubernetesException refused) when (refused.IsRefusal)
+        catch (KubernetesException exception) when (exception.IsRefusal)
         {
-            string text = $"The API server rejected the {wanted.Container}'s pod: {refused.Status.Message}";
-            return new KeptPod { Predecessor = predecessor, Problem = new Problem("NotAllowed", text) };
+            string text = $"The API server rejected the {wanted.Container}'s pod: {exception.Status.Message}";
+            return new KeptPod { Predecessor = predecessor, Problem = Assessment.Problem("NotAllowed", text) };
         }
     }
 
-    private static Problem? ProblemOf(V1Pod pod, WantedPod wanted) =>
+    private static Assessment? ProblemOf(V1Pod pod, WantedPod wanted) =>
         ToolPodHealth.ProblemOf(pod, wanted.Container, wanted.ResourcesField);
 
     private static bool Runs(V1Pod pod, WantedPod wanted) =>
@@ -111,9 +111,9 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
                 await client.CreateAsync(trial, OwnWrites.DryRun, token);
                 return true;
             }
-            catch (KubernetesException refused) when (!refused.IsServerFault)
+            catch (KubernetesException exception) when (!exception.IsServerFault)
             {
-                if (refused.IsOverQuota && predecessor is not null)
+                if (exception.IsOverQuota && predecessor is not null)
                 {
                     bool fitsAlone = await PodQuotaUsage.FitsInPlaceOfAsync(client, trial, predecessor, token);
                     if (fitsAlone)
@@ -147,7 +147,7 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
     private static bool IsCordoned(V1PodCondition scheduled) =>
         scheduled.Message?.Contains("were unschedulable", StringComparison.Ordinal) == true;
 
-    private Problem? DescribeWait(ClusterLayout layout, V1Pod holder)
+    private Assessment? DescribeWait(ClusterLayout layout, V1Pod holder)
     {
         string delete = $"kubectl delete pod {holder.Name()} -n {holder.Namespace()}";
         string? cause = holder.DeletionTimestamp() switch
@@ -159,6 +159,6 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
         };
         return cause is null
             ? null
-            : new Problem("PodNotRunning", $"The pod {holder.Name()} has the volume, and {cause}");
+            : Assessment.Problem("PodNotRunning", $"The pod {holder.Name()} has the volume, and {cause}");
     }
 }

@@ -10,7 +10,7 @@ namespace Kv.Operator.Resources.ToolPods;
 internal sealed record WantedPod(V1Pod Pod, string ResourcesField)
 {
     /// <summary>Finds why a new pod could not work, such as a missing Secret. It runs only if one is needed.</summary>
-    public required Func<Task<Problem?>> FindObstacleAsync { get; init; }
+    public required Func<Task<Assessment?>> FindProblemAsync { get; init; }
 
     /// <summary>In order of preference. The pod gets the first that the namespace admits.</summary>
     public IReadOnlyList<V1ResourceRequirements?> Resources { get; init; } = [Pod.Spec.Containers[0].Resources];

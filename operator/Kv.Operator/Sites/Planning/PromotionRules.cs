@@ -8,24 +8,24 @@ namespace Kv.Operator.Sites.Planning;
 /// </summary>
 public static class PromotionRules
 {
-    public static bool IsSealed(PlanContext context) =>
-        context.HasFormed && context.LeaderAnswer?.Seal == SealOf(context);
+    public static bool HasPromotionSeal(PlanContext context) =>
+        context.HasFormed && context.LeaderAnswer?.Seal == PromotionSealOf(context);
 
     /// <summary>With two voters, both have each acknowledged write.</summary>
     public static ClusterAction? LiftSeal(PlanContext context)
     {
         bool isProtected = context.Quorum.Healthy >= Math.Min(2, context.Desired.Replicas);
-        return IsSealed(context) && isProtected
-            ? new ClusterAction.LiftSeal(SealOf(context), "Lifting the seal of the promotion.")
+        return HasPromotionSeal(context) && isProtected
+            ? new ClusterAction.LiftSeal(PromotionSealOf(context), "Lifting the seal of the promotion.")
             : null;
     }
 
-    public static ClusterAction? Report(PlanContext context) => IsSealed(context) && LiftSeal(context) is null
+    public static ClusterAction? Report(PlanContext context) => HasPromotionSeal(context) && LiftSeal(context) is null
         ? new ClusterAction.Blocked(
-            Obstacle.Sealed,
+            BlockReason.Sealed,
             "The promoted cluster takes no writes until a second member votes. If none can, and one volume must do, " +
             "set spec.replicas to 1.")
         : null;
 
-    private static string SealOf(PlanContext context) => Seals.OfPromotion(context.Observed.Record.ClusterId);
+    private static string PromotionSealOf(PlanContext context) => Seals.OfPromotion(context.Observed.Record.ClusterId);
 }

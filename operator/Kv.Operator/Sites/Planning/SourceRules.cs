@@ -18,11 +18,11 @@ public static class SourceRules
 
     public static ClusterAction? Report(PlanContext context)
     {
-        if (context.Desired.Replacement is not null)
-            return new ClusterAction.Blocked(Obstacle.Replaced, DescribeReplaced(context));
+        if (context.Desired.SourceNotice is not null)
+            return new ClusterAction.Blocked(BlockReason.Replaced, DescribeReplaced(context));
         return context.Desired.Seal is { } seal
             ? new ClusterAction.Blocked(
-                Obstacle.Sealed,
+                BlockReason.Sealed,
                 $"The cluster has the seal {seal}, and accepts no changes. Finish the switchover, or call it off.")
             : null;
     }
@@ -32,16 +32,16 @@ public static class SourceRules
     /// <returns>Null if the members may stop.</returns>
     internal static ClusterAction? AwaitLastWrites(PlanContext context)
     {
-        if (context.Desired is not { StopsItself: true, Replacement: { } replacement })
+        if (context.Desired is not { StopsItself: true, SourceNotice: { } notice })
             return null;
 
         // Without a quorum it serves no client. Its members may only be starting, with their whole site.
         if (!context.Quorum.Holds || context.LeaderAnswer is not { } leader)
             return context.Desired.BecomesStandby ? null : context.Wait("a quorum, to archive the last writes");
 
-        bool isArchived = Seals.IsId(leader.Seal) && replacement.ArchivedRevision >= leader.Revision;
+        bool isArchived = Seals.IsId(leader.Seal) && notice.ArchivedRevision >= leader.Revision;
         DateTimeOffset servingSince = context.Members.Min(member => member.Pod?.ReadySince) ?? context.Now;
-        bool isLate = context.Now - replacement.SeenAt >= LastWritesMax && context.Now - servingSince >= LastWritesMax;
+        bool isLate = context.Now - notice.SeenAt >= LastWritesMax && context.Now - servingSince >= LastWritesMax;
         return isArchived || isLate ? null : context.Wait("the archiver to store the last writes");
     }
 

@@ -45,10 +45,10 @@ internal sealed class BucketTrials(IKubernetesClient client, TimeProvider clock)
     }
 
     /// <returns>Why the mark would not stop the source; null if it would.</returns>
-    public async Task<string?> TryMarkAsync(ClusterLayout layout, ReportingStandby standby, CancellationToken token)
+    public async Task<string?> TryNoticeAsync(ClusterLayout layout, ReportingStandby standby, CancellationToken token)
     {
         const string Cost = "After a forced promotion, the source would go on taking writes.";
-        BackupFolder folder = SourceMark.FolderOf(layout);
+        BackupFolder folder = SourceNotice.FolderOf(layout);
         DestinationState state = await DestinationState.ReadAsync(client, folder, token);
 
         // A forced promotion comes without notice, and a bucket's policy can change unseen. So this is tried daily.
@@ -61,13 +61,13 @@ internal sealed class BucketTrials(IKubernetesClient client, TimeProvider clock)
         if (record.HasPassed)
             return null;
 
-        V1Job job = SourceMark.BuildTrial(layout, $"mrk-{record.Hash}", standby.Data.ClusterId);
+        V1Job job = SourceNotice.BuildTrial(layout, $"mrk-{record.Hash}", standby.Data.ClusterId);
         FolderOutcome outcome = await _jobs.RunAsync(folder, job, token);
         if (outcome.Failure is { } failure)
             return $"The source's archive could not be marked: {failure.Message.TrimEnd('.')}. {Cost}";
         if (outcome.Output is null)
             return "A Job tries whether the source's archive can be marked."; // kubectl kv standby waits for it
-        if (!SourceMark.Stops(outcome.Output))
+        if (!SourceNotice.Stops(outcome.Output))
             return $"The Secret {StandbyPod.IdentityOf(layout)} has no key with which to sign the mark. {Cost}";
         await PassAsync(record, outcome, token);
         return null;

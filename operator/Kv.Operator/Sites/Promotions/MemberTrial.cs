@@ -84,9 +84,9 @@ internal sealed class MemberTrial(IKubernetesClient client, TimeProvider clock)
                 V1Pod trial = TrialPod.Build(layout, KubernetesJson.Clone(real), name, hash);
                 await client.CreateAsync(trial, OwnWrites.Real, token);
             }
-            catch (KubernetesException refused) when (refused.IsRefusal || refused.IsAlreadyExists)
+            catch (KubernetesException exception) when (exception.IsRefusal || exception.IsAlreadyExists)
             {
-                return Describe(name, $"the API server rejects it: {refused.Status.Message}");
+                return Describe(name, $"the API server rejects it: {exception.Status.Message}");
             }
         }
 

@@ -9,7 +9,6 @@ using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Planning.Context;
 using Kv.Operator.Clusters.Planning.Rules;
-using Kv.Operator.Clusters.Status;
 using Kv.Operator.Resources.Pods;
 using Kv.Operator.Sites.Standbys;
 
@@ -19,18 +18,18 @@ namespace Kv.Operator.Sites.Promotions;
 internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider clock)
 {
     /// <param name="standby">Null if no pod has reported.</param>
-    public async Task<Verdict> CheckAsync(
+    public async Task<Assessment> CheckAsync(
         ClusterLayout layout, PlanContext view, ReportingStandby? standby, CancellationToken token)
     {
         bool hasAuth = standby?.Data.IsAuthEnabled ?? layout.Cluster.Status.Standby?.AuthEnabled == true;
-        List<Problem> lacks = [];
-        if (await FindLoginFaultAsync(layout, hasAuth, token) is { } fault)
-            lacks.Add(new Problem(PromotionSteps.LoginMissing, fault));
+        List<Assessment> lacks = [];
+        if (await FindLoginProblemAsync(layout, hasAuth, token) is { } problem)
+            lacks.Add(Assessment.Problem(PromotionSteps.LoginMissing, problem));
         if (standby is null)
         {
             return lacks is [var only]
-                ? Verdict.False(only)
-                : Verdict.Unknown("Starting", "It is not known what a promotion would lack.");
+                ? only
+                : Assessment.Unknown("Starting", "It is not known what a promotion would lack.");
         }
 
         lacks.AddRange(LacksOf(layout, view, standby.Data));
@@ -38,33 +37,36 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
 
         // These come last. A switchover waits for them, but only if nothing else is missing.
         if (await new MemberTrial(client, clock).RunAsync(layout, view, standby, token) is { } ofMember)
-            lacks.Add(new Problem(PromotionSteps.MemberUntried, ofMember));
+            lacks.Add(Assessment.Problem(PromotionSteps.MemberUntried, ofMember));
         if (await new BucketTrials(client, clock).TryArchiveAsync(layout, standby.Pod, token) is { } ofArchive)
-            lacks.Add(new Problem(PromotionSteps.ArchiveUntried, ofArchive));
+            lacks.Add(Assessment.Problem(PromotionSteps.ArchiveUntried, ofArchive));
 
         List<string> warnings = await WarningsAsync(layout, standby, token);
         return lacks is [var first, ..]
-            ? Verdict.False(first.Reason, string.Join(' ', lacks.Select(each => each.Message).Concat(warnings)))
-            : Verdict.True(
+            ? Assessment.False(first.Reason, string.Join(' ', lacks.Select(each => each.Message).Concat(warnings)))
+            : Assessment.True(
                 warnings.Count > 0 ? "WithWarnings" : "Prepared",
                 string.Join(' ', warnings.Prepend("The standby can be promoted.")));
     }
 
-    private static IEnumerable<Problem> LacksOf(ClusterLayout layout, PlanContext view, StandbyStatus data)
+    private static IEnumerable<Assessment> LacksOf(ClusterLayout layout, PlanContext view, StandbyStatus data)
     {
         if (data.Revision is null || data.State is StandbyState.VolumeDamaged or StandbyState.HashMismatch)
-            yield return new Problem("NoData", "The standby has no sound data.");
+            yield return Assessment.Problem("NoData", "The standby has no sound data.");
         if (layout.Cluster.Status.Phase != nameof(ProgressReason.Standby))
-            yield return new Problem("NotAllowed", layout.Cluster.Status.Message ?? "");
+            yield return Assessment.Problem("NotAllowed", layout.Cluster.Status.Message ?? "");
         if (view.Desired.IsHibernated)
-            yield return new Problem("NotAllowed", "spec.hibernated would stop the promoted cluster.");
+            yield return Assessment.Problem("NotAllowed", "spec.hibernated would stop the promoted cluster.");
         if (data.LacksRoom || data.DbSize >= layout.QuotaBytes)
-            yield return new("NoSpace", "The data leaves no room. Raise spec.storage.size or spec.storage.quota.");
+        {
+            yield return Assessment.Problem(
+                "NoSpace", "The data leaves no room. Raise spec.storage.size or spec.storage.quota.");
+        }
 
         bool isEncrypted = data.IsEncrypted ?? layout.Spec.Standby?.Destination.Encryption is not null;
         if (isEncrypted && PlainDestinationsOf(layout.Spec) is [_, ..] plain)
         {
-            yield return new Problem(
+            yield return Assessment.Problem(
                 "NotEncrypted",
                 "The source encrypts its archive, but this site would store values and password hashes in plain " +
                 $"text. Add encryption to {string.Join(" and ", plain)}.");
@@ -83,17 +85,21 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
     }
 
     /// <summary>The lacks that only the API server can show.</summary>
-    private async Task<List<Problem>> ReadLacksAsync(
+    private async Task<List<Assessment>> ReadLacksAsync(
         ClusterLayout layout, PlanContext view, ReportingStandby standby, CancellationToken token)
     {
-        List<Problem> lacks = [];
+        List<Assessment> lacks = [];
         if (await new RestorePreparation(client, clock).TryPodAsync(layout, view, standby.Member, token) is { } refused)
-            lacks.Add(new("NotAllowed", $"The API server would reject a member's pod: {refused.Status.Message}."));
+        {
+            lacks.Add(Assessment.Problem(
+                "NotAllowed", $"The API server would reject a member's pod: {refused.Status.Message}."));
+        }
+
         string? storageClass = StandbyRules.VolumeOf(view)?.StorageClass;
         if (await VolumeQuota.FindShortageAsync(client, layout, storageClass, token) is { } shortage)
-            lacks.Add(new Problem("NotAllowed", shortage));
+            lacks.Add(Assessment.Problem("NotAllowed", shortage));
         if (UserDifferences.Describe(standby.Data, await ListUsersAsync(layout, token)) is { } differences)
-            lacks.Add(new Problem("UsersMissing", differences));
+            lacks.Add(Assessment.Problem("UsersMissing", differences));
         return lacks;
     }
 
@@ -121,9 +127,9 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
                 "The standby's image is older than 10.5.0. So it takes writes on one volume, leases do not wait for " +
                 "their clients, and the source does not stop by itself.");
         }
-        else if (await new BucketTrials(client, clock).TryMarkAsync(layout, standby, token) is { } ofMark)
+        else if (await new BucketTrials(client, clock).TryNoticeAsync(layout, standby, token) is { } ofNotice)
         {
-            warnings.Add(ofMark);
+            warnings.Add(ofNotice);
         }
 
         return warnings;
@@ -144,12 +150,12 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
         return keys.Lack(archive.Encryption.Recipients) ? keys.Mismatch : null;
     }
 
-    private async Task<string?> FindLoginFaultAsync(ClusterLayout layout, bool hasAuth, CancellationToken token)
+    private async Task<string?> FindLoginProblemAsync(ClusterLayout layout, bool hasAuth, CancellationToken token)
     {
         if (hasAuth && layout.Spec.Auth?.Enabled == false)
             return "The source has authentication, which spec.auth.enabled would turn off.";
         if (LoginSecret.OfOperator(layout) is { } login)
-            return login.FaultOf(await client.GetAsync<V1Secret>(login.Name, layout.Namespace, token));
+            return login.ProblemOf(await client.GetAsync<V1Secret>(login.Name, layout.Namespace, token));
         return hasAuth && layout.Spec.Tls?.Client?.OperatorUser is null && !layout.IsAuthManaged
             ? "The source has authentication, but the operator has no login here. Set spec.auth.enabled to true."
             : null;

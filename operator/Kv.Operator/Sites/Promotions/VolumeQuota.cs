@@ -25,7 +25,7 @@ internal static class VolumeQuota
             IList<V1ResourceQuota> quotas = await client.ListAsync<V1ResourceQuota>(layout.Namespace, null, token);
             return quotas.Select(quota => FindShortage(quota, needs)).FirstOrDefault(each => each is not null);
         }
-        catch (KubernetesException refused) when (refused.IsForbidden)
+        catch (KubernetesException exception) when (exception.IsForbidden)
         {
             return null;
         }

@@ -41,21 +41,21 @@ internal sealed class StandbyKeeper(IKubernetesClient client, TimeProvider clock
         if (layout.Spec.Standby is null)
         {
             const string Cure = "spec.standby was removed. Set it again, or promote the standby with a KvRestore.";
-            return new KeptPod { Predecessor = running, Problem = new Problem("InvalidSpec", Cure) };
+            return new KeptPod { Predecessor = running, Problem = Assessment.Problem("InvalidSpec", Cure) };
         }
 
         V1Pod pod = StandbyPod.Build(layout, member, await FingerprintAsync(layout, token));
-        Problem? obstacle = await new SnapshotPrerequisites(client).FindAsync(StandbyPod.FolderOf(layout), token);
+        Assessment? problem = await new SnapshotPrerequisites(client).FindAsync(StandbyPod.FolderOf(layout), token);
         var wanted = new WantedPod(pod, "spec.resources")
         {
-            FindObstacleAsync = () => Task.FromResult(obstacle),
+            FindProblemAsync = () => Task.FromResult(problem),
             MayRunBeside = _ => false,
             OwnClaim = ClusterLayout.VolumeNameOf(member),
         };
-        if (running is null && obstacle is null)
+        if (running is null && problem is null)
             await new LogClaims(client).CreateAsync(layout, member, token);
         KeptPod kept = await _pods.KeepAsync(layout, wanted, pods, token);
-        return kept with { Problem = obstacle ?? kept.Problem };
+        return kept with { Problem = problem ?? kept.Problem };
     }
 
     public async Task GrowAsync(ClusterLayout layout, V1PersistentVolumeClaim claim, CancellationToken token)

@@ -1,7 +1,6 @@
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
-using Kv.Operator.Clusters.Status;
 using Kv.Operator.Resources.MemberPods;
 
 namespace Kv.Operator.Sites.Standbys;
@@ -12,9 +11,9 @@ internal static class StandbyReport
     /// <summary>How often the moment in the status advances, which limits the writes to the API server.</summary>
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(30);
 
-    public static Verdict Assess(ClusterLayout layout, StandbyStatus? report) => report is null
-        ? Verdict.False(nameof(StandbyState.Starting), "The standby's pod has not answered on port 2381.")
-        : Verdict.Of(report.IsFollowing, $"{report.State}", Describe(layout, report));
+    public static Assessment Assess(ClusterLayout layout, StandbyStatus? report) => report is null
+        ? Assessment.False(nameof(StandbyState.Starting), "The standby's pod has not answered on port 2381.")
+        : Assessment.Of(report.IsFollowing, $"{report.State}", Describe(layout, report));
 
     public static KvStandbyStatus Merge(KvStandbyStatus known, StandbyStatus? report, DateTime now)
     {

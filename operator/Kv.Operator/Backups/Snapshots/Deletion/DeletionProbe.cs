@@ -39,7 +39,7 @@ internal static class DeletionProbe
             await client.CreateAsync(copy, OwnWrites.DryRun, cancellationToken);
             return DeletionScope.Itself;
         }
-        catch (KubernetesException refused) when (ScopeOf(refused) is { } scope)
+        catch (KubernetesException exception) when (ScopeOf(exception) is { } scope)
         {
             return scope;
         }

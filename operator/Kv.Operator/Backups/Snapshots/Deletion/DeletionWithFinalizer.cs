@@ -24,7 +24,7 @@ internal sealed class DeletionWithFinalizer(
     private static readonly TimeSpan Recheck = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(1);
 
-    private readonly SnapshotPrerequisites _obstacles = new(client);
+    private readonly SnapshotPrerequisites _prerequisites = new(client);
     private readonly JobRunner _jobs = new(client, clock);
 
     /// <returns>The requeue delay; null once the finalizer is removed.</returns>
@@ -45,7 +45,7 @@ internal sealed class DeletionWithFinalizer(
                 await client.GetAsync<V1KvCluster>(snapshot.Spec.Cluster, snapshot.Namespace(), cancellationToken);
             var layout = new ClusterLayout(cluster ?? new V1KvCluster(), defaults);
             string? reason =
-                SnapshotLineage.FindDoubt(snapshot, layout)
+                SnapshotLineage.FindProblem(snapshot, layout)
                     ?? await FindReasonToKeepAsync(snapshot, cluster, cancellationToken);
             if (reason is null)
                 return await DeleteAsync(snapshot, layout, cancellationToken);
@@ -53,9 +53,10 @@ internal sealed class DeletionWithFinalizer(
                 $"The file {SnapshotStorage.Of(snapshot).Location} is kept because {reason}.");
             return await RemoveFinalizerAsync(snapshot, cancellationToken);
         }
-        catch (KubernetesException refused) when (refused.IsForbidden || refused.Code == HttpStatusCode.BadRequest)
+        catch (KubernetesException exception)
+            when (exception.IsForbidden || exception.Code == HttpStatusCode.BadRequest)
         {
-            return Block(snapshot, $"The API server rejected a request: {refused.Status.Message}.");
+            return Block(snapshot, $"The API server rejected a request: {exception.Status.Message}.");
         }
     }
 
@@ -79,7 +80,7 @@ internal sealed class DeletionWithFinalizer(
         V1KvSnapshot snapshot, V1KvCluster? cluster, CancellationToken cancellationToken)
     {
         return FindOtherDeleter(snapshot, cluster)
-            ?? await _obstacles.FindReasonToKeepAsync(snapshot, cancellationToken)
+            ?? await _prerequisites.FindReasonToKeepAsync(snapshot, cancellationToken)
             ?? await DeletionProbe.AskAsync(client, snapshot, cancellationToken) switch
             {
                 DeletionScope.Definition => "the KvSnapshot CRD is being deleted",
@@ -115,11 +116,11 @@ internal sealed class DeletionWithFinalizer(
             return AwaitLock(snapshot, snapshot.Status.LockedUntil);
 
         V1KvSnapshot renewed = await BucketCredentials.RenewAsync(client, snapshot, reader: null, cancellationToken);
-        Problem? obstacle = await _obstacles.FindAtDestinationAsync(renewed, cancellationToken);
-        if (obstacle?.Reason == "ClaimMissing")
+        Assessment? problem = await _prerequisites.FindAtDestinationAsync(renewed, cancellationToken);
+        if (problem?.Reason == "ClaimMissing")
             return await RemoveFinalizerAsync(snapshot, cancellationToken); // the file was deleted with the volume
-        if (obstacle is not null)
-            return Block(snapshot, obstacle.Message);
+        if (problem is not null)
+            return Block(snapshot, problem.Message);
         await _jobs.StartAsync(SnapshotJob.Delete(renewed, layout), snapshot, layout, cancellationToken);
         return Recheck;
     }
@@ -141,13 +142,13 @@ internal sealed class DeletionWithFinalizer(
         if (_jobs.FailureOf(job, answer) is not { } failed)
         {
             await _jobs.RetryAsync(answer, cancellationToken);
-            return answer.Trouble is { } trouble
-                ? Block(snapshot, $"{SnapshotReport.Troubled(job, trouble)}.")
+            return answer.Problem is { } problem
+                ? Block(snapshot, $"{SnapshotReport.DescribeProblem(job, problem)}.")
                 : Recheck;
         }
 
         events.Publish(snapshot, isWarning: true, "DeletionFailed",
-            $"The snapshot could not be deleted: {answer.Trouble ?? failed.Message}");
+            $"The snapshot could not be deleted: {answer.Problem ?? failed.Message}");
         return TimeSpan.FromMinutes(1); // the Job is recreated after its TTL
     }
 
@@ -173,7 +174,7 @@ internal sealed class DeletionWithFinalizer(
         {
             await client.PatchAsync(snapshot, changed, cancellationToken);
         }
-        catch (KubernetesException gone) when (gone.IsNotFound)
+        catch (KubernetesException exception) when (exception.IsNotFound)
         {
             // An earlier reconcile removed the finalizer.
         }

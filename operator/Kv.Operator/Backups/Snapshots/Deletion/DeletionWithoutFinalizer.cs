@@ -25,7 +25,7 @@ public sealed class DeletionWithoutFinalizer(
     /// <summary>Shorter than the Job's TTL, because only the Job records that the file is to be deleted.</summary>
     private static readonly TimeSpan WhileLocked = TimeSpan.FromHours(6);
 
-    private readonly SnapshotPrerequisites _obstacles = new(client);
+    private readonly SnapshotPrerequisites _prerequisites = new(client);
     private readonly JobRunner _jobs = new(client, clock);
 
     /// <returns>When to check the Job again; null if it is finished or is of another kind.</returns>
@@ -60,7 +60,7 @@ public sealed class DeletionWithoutFinalizer(
         else if (_jobs.FailureOf(job, answer) is { } failed)
         {
             events.Publish(snapshot, isWarning: true, "DeletionFailed",
-                $"The snapshot could not be deleted: {answer.Trouble ?? failed.Message}. " +
+                $"The snapshot could not be deleted: {answer.Problem ?? failed.Message}. " +
                 $"The operator will retry. {advice}");
             if (await RepeatAsync(snapshot, job, job.CreationTimestamp() + BetweenJobs, cancellationToken) is { } wait)
                 return wait;
@@ -68,10 +68,10 @@ public sealed class DeletionWithoutFinalizer(
         else
         {
             await _jobs.RetryAsync(answer, cancellationToken);
-            if (answer.Trouble is { } trouble)
+            if (answer.Problem is { } problem)
             {
                 events.Publish(snapshot, isWarning: true, "DeletionBlocked",
-                    $"The snapshot file cannot be deleted. {SnapshotReport.Troubled(job, trouble)}. {advice}");
+                    $"The snapshot file cannot be deleted. {SnapshotReport.DescribeProblem(job, problem)}. {advice}");
             }
 
             return Recheck;
@@ -88,9 +88,9 @@ public sealed class DeletionWithoutFinalizer(
     {
         V1KvCluster? cluster = await ClusterOfAsync(snapshot, cancellationToken);
         reasonToKeep ??= DeletionWithFinalizer.FindOtherDeleter(snapshot, cluster) ??
-            SnapshotLineage.FindDoubt(snapshot, new ClusterLayout(cluster ?? new V1KvCluster(), defaults)) ??
+            SnapshotLineage.FindProblem(snapshot, new ClusterLayout(cluster ?? new V1KvCluster(), defaults)) ??
             await FindSuccessorAsync(snapshot, cancellationToken) ??
-            await _obstacles.FindReasonToKeepAsync(snapshot, cancellationToken);
+            await _prerequisites.FindReasonToKeepAsync(snapshot, cancellationToken);
         if (reasonToKeep is not null)
         {
             events.Publish(snapshot, isWarning: false, "SnapshotRetained",
@@ -154,7 +154,7 @@ public sealed class DeletionWithoutFinalizer(
 
     private async Task CreateJobAsync(V1KvSnapshot snapshot, string name, CancellationToken cancellationToken)
     {
-        if (await _obstacles.FindAtDestinationAsync(snapshot, cancellationToken) is { Reason: "ClaimMissing" })
+        if (await _prerequisites.FindAtDestinationAsync(snapshot, cancellationToken) is { Reason: "ClaimMissing" })
             return; // The file was deleted with its volume.
 
         var layout =

@@ -35,7 +35,7 @@ internal static class SnapshotLineage
     /// still needs the file. A matching cluster ID counts only if members are ready, because a copied cluster can show
     /// the original's ID until it gets its own, but never serves with that ID.</summary>
     /// <returns>Null if the file is certainly this KvSnapshot's to delete.</returns>
-    public static string? FindDoubt(V1KvSnapshot snapshot, ClusterLayout layout)
+    public static string? FindProblem(V1KvSnapshot snapshot, ClusterLayout layout)
     {
         if (OtherNamespaceOf(snapshot) is { } origin)
             return $"the KvSnapshot is a copy from the namespace {origin}";

@@ -26,7 +26,7 @@ internal sealed record SnapshotRecord(
             var record = JsonSerializer.Deserialize<SnapshotRecord>(json, KubernetesJson.Options);
             return record?.Describes(snapshot) == true ? record : null;
         }
-        catch (Exception fault) when (fault is JsonException or FormatException)
+        catch (Exception exception) when (exception is JsonException or FormatException)
         {
             return null;
         }

@@ -1,6 +1,7 @@
 using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Status;
 
 namespace Kv.Operator.Backups.Snapshots.Model;
@@ -23,8 +24,8 @@ public static class SnapshotReport
         "Take another snapshot, and restore this one only if you have no verified one that is recent enough.";
 
     /// <summary>The message of a running snapshot whose Job has a problem.</summary>
-    public static string Troubled(V1Job job, string trouble) =>
-        $"The Job {job.Name()} has not succeeded yet: {trouble}";
+    public static string DescribeProblem(V1Job job, string problem) =>
+        $"The Job {job.Name()} has not succeeded yet: {problem}";
 
     /// <summary>The message of the event DeletionWaiting.</summary>
     public static string Locked(V1KvSnapshot snapshot, DateTime? until) =>
@@ -70,7 +71,7 @@ public static class SnapshotReport
             status.CompletedAt ??= isRestored ? status.StartedAt : now.UtcDateTime;
 
         V1Condition Say(string type, string value) => StatusWriter.Condition(
-            status.Conditions, type, new Verdict(value, reason, message), now.UtcDateTime, snapshot.Generation());
+            status.Conditions, type, new Assessment(value, reason, message), now.UtcDateTime, snapshot.Generation());
 
         // Without Stalled, Helm and Flux would wait for a failed snapshot until their timeout.
         bool isStalled = phase == Failed || reason == Unconfirmed;

@@ -92,7 +92,7 @@ public static class UpgradeSnapshots
             IsGood = isGood,
             HasOutdatedDestination = isOurs && SnapshotReport.HasOutdatedDestination(snapshot, destination),
             EndedAt = isOver ? new DateTimeOffset(SnapshotReport.TimeOf(snapshot), TimeSpan.Zero) : null,
-            Trouble = (isOver && !isGood) || isWaiting ? snapshot.Status?.Message ?? "It is being deleted." : "",
+            Problem = (isOver && !isGood) || isWaiting ? snapshot.Status?.Message ?? "It is being deleted." : "",
             LacksImage = isWaiting && PullError.Reasons.Any(reason =>
                 snapshot.Status?.Message?.Contains($"({reason})", StringComparison.Ordinal) == true),
         };

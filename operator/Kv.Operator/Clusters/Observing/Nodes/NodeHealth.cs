@@ -35,7 +35,7 @@ internal sealed class NodeHealth(IKubernetesClient client, TimeProvider clock)
         {
             return await client.GetAsync<V1Node>(name, cancellationToken: cancellationToken);
         }
-        catch (KubernetesException refused) when (refused.IsForbidden)
+        catch (KubernetesException exception) when (exception.IsForbidden)
         {
             return null;
         }

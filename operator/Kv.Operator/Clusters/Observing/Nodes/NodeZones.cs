@@ -57,9 +57,9 @@ public sealed class NodeZones(IKubernetesClient client, TimeProvider clock)
             V1Node? found = await client.GetAsync<V1Node>(node, cancellationToken: cancellationToken);
             return new((found is null ? before?.Zone : found.GetLabel(ZoneLabel)) ?? "", clock.GetUtcNow(), KeptFor);
         }
-        catch (KubernetesException failure) when (failure.IsForbidden || before is not null)
+        catch (KubernetesException exception) when (exception.IsForbidden || before is not null)
         {
-            return new(before?.Zone ?? "", clock.GetUtcNow(), failure.IsForbidden ? RefusalKeptFor : KeptFor);
+            return new(before?.Zone ?? "", clock.GetUtcNow(), exception.IsForbidden ? RefusalKeptFor : KeptFor);
         }
     }
 

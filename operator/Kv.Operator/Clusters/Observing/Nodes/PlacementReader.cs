@@ -24,7 +24,7 @@ internal static class PlacementReader
     {
         ObservedCluster observed = context.Observed;
         bool isInQuestion = context.Desired is { SpreadsOverNodes: true } or { SpreadsOverZones: true } &&
-            FaultTolerance.Of(context, layout.Cluster.Status) is { IsCrowded: true };
+            FaultTolerance.IsCrowded(FaultTolerance.Of(context, layout.Cluster.Status));
 
         // A running pod also has the selectors and tolerations that admission adds.
         V1Pod? sample = pods.FirstOrDefault(pod =>

@@ -66,23 +66,23 @@ public static class DesiredStateReader
     {
         KvClusterStatus status = layout.Cluster.Status ?? new KvClusterStatus();
         string? seal = status.Seal is { Step: SealStep.Sealing or SealStep.Sealed } ? status.Seal.Id : null;
-        Replacement? replacement = status is { ClusterId: not null, Archive: { Replaced: true } archive }
+        SeenSourceNotice? notice = status is { ClusterId: not null, Archive: { Replaced: true } archive }
             ? new(RecordConverter.ToTime(archive.ReplacedAt) ?? DateTimeOffset.UnixEpoch, archive.UntilRevision ?? 0)
             : null;
 
         // An ID is never used twice, and no manifest can stop a cluster that clients still rely on.
         bool namesItself = status.ClusterId is not null && status.ClusterId == layout.Spec.Standby?.SetAside;
-        bool becomesStandby = namesItself && (replacement is not null || desired.IsHibernated);
+        bool becomesStandby = namesItself && (notice is not null || desired.IsHibernated);
 
         // A person who lifts the seal wants the cluster to serve again.
-        bool isStoppedByMark = replacement is not null && status.Archive?.ReplacedBy is not null && seal is not null;
-        bool stopsItself = !desired.IsHibernated && (isStoppedByMark || becomesStandby);
+        bool isStoppedByNotice = notice is not null && status.Archive?.ReplacedBy is not null && seal is not null;
+        bool stopsItself = !desired.IsHibernated && (isStoppedByNotice || becomesStandby);
         return desired with
         {
             IsStandby = layout.IsStandby,
             SetAside = RecordConverter.ParseId(layout.Spec.Standby?.SetAside),
             Seal = seal,
-            Replacement = replacement,
+            SourceNotice = notice,
             BecomesStandby = becomesStandby,
             StopsItself = stopsItself,
             IsHibernated = desired.IsHibernated || stopsItself,
@@ -168,9 +168,9 @@ public static class DesiredStateReader
             _ = Spread.Affinity(layout);
             return null;
         }
-        catch (JsonException wrong)
+        catch (JsonException exception)
         {
-            return $"spec.scheduling.affinity is not a valid affinity: {wrong.Message}";
+            return $"spec.scheduling.affinity is not a valid affinity: {exception.Message}";
         }
     }
 

@@ -43,7 +43,7 @@ public sealed class LiveObjects(IKubernetesClient client) : IClusterObjects
                 : await client.GetAsync<V1StorageClass>(storageClass, cancellationToken: cancellationToken);
             return existing is null ? null : existing.AllowVolumeExpansion == true;
         }
-        catch (KubernetesException refused) when (refused.IsForbidden)
+        catch (KubernetesException exception) when (exception.IsForbidden)
         {
             return null;
         }

@@ -1,5 +1,4 @@
 using k8s.Models;
-using Kv.Operator.Access.Certificates;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Members;
 using Kv.Operator.Resources.MemberPods;
@@ -25,7 +24,7 @@ public sealed record Observation(
     public string? AuthorityRotation { get; init; }
 
     /// <summary>Null unless the CA recently replaced a lost one.</summary>
-    public AuthorityLoss? AuthorityLoss { get; init; }
+    public Assessment? AuthorityLoss { get; init; }
 
     /// <summary>Why members did not respond, by name.</summary>
     public IReadOnlyDictionary<string, ConnectionFailure> ConnectionFailures { get; init; } =

@@ -1,7 +1,6 @@
 using System.Globalization;
 using k8s.Models;
 using Kv.Kubernetes.Entities;
-using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
@@ -15,7 +14,7 @@ public static class ObservedStateReader
 {
     public static ObservedPod Read(V1Pod pod, string member, string clusterUid)
     {
-        (PodProblem problem, string text) = TroubleOf(pod);
+        (PodProblem problem, string text) = ProblemOf(pod);
         ExitReason exit = MemberExit.ReasonOf(NodeOf(pod) is { } node ? EndOf(node) : null);
         return new ObservedPod(member, pod.Uid(), pod.ResourceVersion() ?? "")
         {
@@ -30,7 +29,7 @@ public static class ObservedStateReader
                 pod.GetAnnotation(Names.Recovery), CultureInfo.InvariantCulture, out int number) ? number : 0,
             IsOpenToClients = pod.GetLabel(Names.Serving) == "true",
             Crashes = NodeOf(pod)?.RestartCount ?? 0,
-            HasExternalFault = ReadySince(pod) is null &&
+            HasExternalProblem = ReadySince(pod) is null &&
                 (problem is PodProblem.InitFailing or PodProblem.ImageMissing || UnreadySidecarOf(pod) is not null ||
                     exit is ExitReason.Environment or ExitReason.DiskFull),
             AwaitsStart = ReadySince(pod) is null && AwaitsStart(NodeOf(pod)),
@@ -43,7 +42,7 @@ public static class ObservedStateReader
             HadFullDisk = exit == ExitReason.DiskFull,
             MemoryLimitBytes = BytesOf(ResourcesOf(pod).Limits, "memory"),
             MemoryRequestBytes = BytesOf(ResourcesOf(pod).Requests, "memory"),
-            Trouble = problem,
+            Problem = problem,
             ClientPort = MemberPod.ModeOf(pod, TlsPort.Client),
             PeerPort = MemberPod.ModeOf(pod, TlsPort.Peer),
             ProblemText = text,
@@ -118,7 +117,7 @@ public static class ObservedStateReader
         return ready?.Status == "True" ? TimeOf(ready.LastTransitionTime ?? pod.CreationTimestamp()) : null;
     }
 
-    private static (PodProblem Trouble, string Text) TroubleOf(V1Pod pod)
+    private static (PodProblem Problem, string Text) ProblemOf(V1Pod pod)
     {
         V1PodCondition? scheduled =
             pod.Status.Conditions?.FirstOrDefault(condition => condition is { Type: "PodScheduled", Status: "False" });

@@ -13,7 +13,7 @@ public sealed class OperatorLogin
     private static readonly TimeSpan ReadAgainAfter = TimeSpan.FromMinutes(1);
 
     private LoginSecret? _secret;
-    private string? _secretFault;
+    private string? _secretProblem;
     private string? _clusterId;
     private DateTimeOffset _readAt;
     private (string User, string Password)? _former;
@@ -38,7 +38,7 @@ public sealed class OperatorLogin
         V1Secret? secret = wanted is null
             ? null
             : await client.GetAsync<V1Secret>(wanted.Name, layout.Namespace, cancellationToken);
-        (_secret, _secretFault, _readAt) = (wanted, wanted?.FaultOf(secret), now);
+        (_secret, _secretProblem, _readAt) = (wanted, wanted?.ProblemOf(secret), now);
         (string User, string Password)? read = wanted?.Read(secret);
         if (read != Login?.Credentials)
         {
@@ -89,8 +89,8 @@ public sealed class OperatorLogin
                 $"etcdctl user grant-role '{user}' root";
         }
 
-        if (_secretFault is not null)
-            return _secretFault;
+        if (_secretProblem is not null)
+            return _secretProblem;
         if (layout.Tls?.Client is { RequireClientCertificate: true } && trust is not null)
         {
             using var certificate = X509Certificate2.CreateFromPem(trust.Certificate);

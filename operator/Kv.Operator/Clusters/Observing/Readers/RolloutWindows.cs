@@ -22,9 +22,9 @@ internal static class RolloutWindows
             _ = NextOpening(spec, DateTimeOffset.UnixEpoch);
             return null;
         }
-        catch (FormatException wrong)
+        catch (FormatException exception)
         {
-            return $"spec.rolloutWindows is not valid: {wrong.Message}.";
+            return $"spec.rolloutWindows is not valid: {exception.Message}.";
         }
     }
 

@@ -1,6 +1,5 @@
 using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Operator.Access.Credentials;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Resources.MemberPods;
 using Kv.Operator.Resources.Pods;
@@ -29,7 +28,7 @@ public sealed class StartDelays
         CancellationToken cancellationToken)
     {
         _warnings.RemoveAll(each => now - each.At >= Usual);
-        if (observed is not { AwaitsStart: true, IsTerminating: false, Trouble: PodProblem.None })
+        if (observed is not { AwaitsStart: true, IsTerminating: false, Problem: PodProblem.None })
             return observed;
         string? unpulled = PullError.Of(pod) is { } error ? Shorten(error) : null;
         if (now - observed.CreatedAt < Usual)
@@ -48,7 +47,7 @@ public sealed class StartDelays
         string state = unpulled ?? StateOf(pod, step);
         return observed with
         {
-            Trouble = warning is not null || now - observed.CreatedAt >= Stuck
+            Problem = warning is not null || now - observed.CreatedAt >= Stuck
                 ? PodProblem.NotStarting
                 : PodProblem.None,
             ProblemText = warning is null ? state : $"{state}; the kubelet reports {warning}",

@@ -12,7 +12,7 @@ public sealed class CrashWindow
 
     public ObservedPod Count(ObservedPod pod, DateTimeOffset now)
     {
-        bool startsOver = pod.ReadySince is not null || pod.HasExternalFault;
+        bool startsOver = pod.ReadySince is not null || pod.HasExternalProblem;
         _samples.RemoveAll(sample => now - sample.LastSeen > Length ||
             (sample.Pod == pod.Uid && (startsOver || sample.Total == pod.Crashes)));
         _samples.Add((pod.Uid, pod.Crashes, now));

@@ -1,5 +1,4 @@
 using k8s.Models;
-using Kv.Operator.Access.Credentials;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Members;
@@ -45,7 +44,7 @@ public sealed class MemberProgress
 
     private static bool IsRunning(ObservedPod pod) =>
         pod is { AwaitsStart: false, IsTerminating: false, IsFinished: false }
-            and { Trouble: PodProblem.None, NodeDownSince: null, Inspection: null };
+            and { Problem: PodProblem.None, NodeDownSince: null, Inspection: null };
 
     /// <summary>Earlier failures say nothing about a member that has served since, or whose volume has grown.</summary>
     private Watch WatchOf(ObservedPod pod, ObservedCluster observed)

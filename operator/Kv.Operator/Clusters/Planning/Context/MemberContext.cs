@@ -84,7 +84,7 @@ public sealed class MemberContext(
     /// <summary>How long its present pod has failed to serve or to find a node.</summary>
     public TimeSpan FailingFor => pod switch
     {
-        { Trouble: PodProblem.Unschedulable } => context.Now - pod.CreatedAt,
+        { Problem: PodProblem.Unschedulable } => context.Now - pod.CreatedAt,
         not null when record.FailingSince is { } since => context.Now - (since > pod.CreatedAt ? since : pod.CreatedAt),
         _ => TimeSpan.Zero,
     };

@@ -42,19 +42,20 @@ public sealed class Rollout(PlanContext context)
     public PodTemplate? Proven => Served.LastOrDefault(each => !each.IsTooOld);
 
     /// <summary>Whether the member that failed has been removed. The fault may have been its own, so the check alone
-    /// decides. That doubt is not worth an outage if the member's old settings have worked since.</summary>
-    public bool IsInDoubt => Failure is { Member: [_, ..] name } && context.Observed.Record.Find(name) is null &&
+    /// decides. That uncertainty is not worth an outage if the member's old settings have worked since.</summary>
+    public bool IsMemberGone => Failure is { Member: [_, ..] name } && context.Observed.Record.Find(name) is null &&
         (context.Desired.Replicas > 2 || !Failure.IsConfirmed || Proven?.Hash == Desired);
 
     /// <summary>The delay grows with each attempt, unless there is no quorum to lose.</summary>
-    public DateTimeOffset? RetryAt => IsInDoubt ? context.Now : Failure?.At + (context.Desired.Times.BetweenRollouts *
+    public DateTimeOffset? RetryAt =>
+        IsMemberGone ? context.Now : Failure?.At + (context.Desired.Times.BetweenRollouts *
         Math.Pow(4, context.Quorum.Holds ? Math.Clamp((Failure?.Attempts ?? 0) - 1, 0, BackoffStepsMax) : 0));
 
     /// <summary>Whether a member that is down may be given the desired template.</summary>
     public bool MayTry => Failure is null || (context.Now >= RetryAt && !context.Observed.AwaitsCheck);
 
     /// <summary>Whether another attempt would be an outage, with nothing to show that it can succeed.</summary>
-    public bool NeedsPerson => Failure is { ShowsInCheck: false } && context.Quorum.Voters <= 2 && !IsInDoubt;
+    public bool NeedsPerson => Failure is { ShowsInCheck: false } && context.Quorum.Voters <= 2 && !IsMemberGone;
 
     /// <summary>Whether the next new member tries the desired template. The member on which it failed may have been
     /// tied to other nodes by its volume. That is now deleted, and the member serves until it is replaced.</summary>
@@ -66,7 +67,7 @@ public sealed class Rollout(PlanContext context)
     private ClusterAction.Blocked? TooSmallQuota =>
         context.Members.FirstOrDefault(member => LoweredLimits.QuotaExceededBy(context, member) is not null) is { } full
             ? new ClusterAction.Blocked(
-                Obstacle.RolloutStalled,
+                BlockReason.RolloutStalled,
                 $"The database of {full.Name} is larger than the new quota, so the members keep their settings. " +
                 "Raise spec.storage.quota. Or delete keys, compact and defragment.")
             : null;
@@ -75,7 +76,7 @@ public sealed class Rollout(PlanContext context)
         context.Observed.RefusedRollout is { } refused && refused.Restart.RollsTo == Desired &&
         context.Ready.Any(member => member.IsOutdated)
             ? new ClusterAction.Blocked(
-                Obstacle.NotAllowed,
+                BlockReason.NotAllowed,
                 $"The rollout waits, because a trial of the new pod of {refused.Restart.Member} fails. {refused.Error}")
             : null;
 
@@ -110,6 +111,6 @@ public sealed class Rollout(PlanContext context)
         Attempts = 1 + (context.Observed.Record.FailedRollout?.Attempts ?? 0),
 
         // Before a repeated attempt, the check has had its chance.
-        ShowsInCheck = member.Pod?.Trouble == PodProblem.ImageMissing && context.Observed.Record.FailedRollout is null,
+        ShowsInCheck = member.Pod?.Problem == PodProblem.ImageMissing && context.Observed.Record.FailedRollout is null,
     };
 }

@@ -13,7 +13,7 @@ public static class AdoptionRules
     /// <summary>Runs before the rule that waits for quorum, so that an unreachable etcd cluster is reported as the
     /// cause.</summary>
     public static ClusterAction? ReportSource(PlanContext context) =>
-        context is { IsAdopting: true, HasFormed: true, Quorum.Holds: false } ? TroubleOf(context) : null;
+        context is { IsAdopting: true, HasFormed: true, Quorum.Holds: false } ? ProblemOf(context) : null;
 
     /// <summary>Waits until the adopted cluster is healthy. Runs after repair and before any scaling.</summary>
     public static ClusterAction? AwaitSource(PlanContext context)
@@ -23,10 +23,10 @@ public static class AdoptionRules
 
         // Original members that are about to be removed need not respond.
         bool isLeaving = IsComplete(context) && context.Desired.IsAdoptionFinal;
-        bool isWrong = context.Observed.Source?.Obstacle
-            is Obstacle.EtcdIsAnother or Obstacle.EtcdUnsupported or Obstacle.EtcdMismatch;
+        bool isWrong = context.Observed.Source?.BlockReason
+            is BlockReason.EtcdIsAnother or BlockReason.EtcdUnsupported or BlockReason.EtcdMismatch;
         if (isWrong || !isLeaving)
-            return TroubleOf(context) ?? SilentOther(context, isLeaving);
+            return ProblemOf(context) ?? SilentOther(context, isLeaving);
         return null;
     }
 
@@ -57,7 +57,7 @@ public static class AdoptionRules
 
     /// <summary>Records the etcd cluster's ID instead of bootstrapping a new cluster.</summary>
     internal static ClusterAction Begin(PlanContext context) =>
-        (ClusterAction?)TroubleOf(context) ?? (context.Observed.Source is { ClusterId: not 0 } source
+        (ClusterAction?)ProblemOf(context) ?? (context.Observed.Source is { ClusterId: not 0 } source
             ? new ClusterAction.RecordClusterId(
                 source.ClusterId, "The etcd cluster is reachable. Starting to adopt it.")
             : context.Wait("the etcd cluster to respond"));
@@ -66,16 +66,16 @@ public static class AdoptionRules
     private static bool IsComplete(PlanContext context) =>
         context.StayingCount == context.Desired.Replicas && context.Ready.Count() == context.Desired.Replicas;
 
-    private static ClusterAction.Blocked? TroubleOf(PlanContext context) =>
-        context.Observed.Source is { Obstacle: { } obstacle, Trouble: var trouble }
-            ? new ClusterAction.Blocked(obstacle, trouble)
+    private static ClusterAction.Blocked? ProblemOf(PlanContext context) =>
+        context.Observed.Source is { BlockReason: { } reason, Problem: var problem }
+            ? new ClusterAction.Blocked(reason, problem)
             : null;
 
     private static ClusterAction.Blocked? SilentOther(PlanContext context, bool isLeaving) =>
         !isLeaving
             && context.Others.FirstOrDefault(entry => !entry.IsLearner && !context.IsHealthy(entry)) is { } silent
             ? new ClusterAction.Blocked(
-                Obstacle.EtcdUnreachable,
+                BlockReason.EtcdUnreachable,
                 $"The etcd member {silent.PublishedName} ({silent.Member.TrimStart('~')}) is unhealthy, or the " +
                 "operator cannot reach it. Repair the member, or add its client URL to " +
                 "spec.bootstrap.fromEtcd.endpoints.")
@@ -103,7 +103,7 @@ public static class AdoptionRules
                 entry.Id,
                 $"All new members have joined, so the etcd member {entry.PublishedName} is no longer needed.")
             : new ClusterAction.Blocked(
-                Obstacle.QuorumAtRisk,
+                BlockReason.QuorumAtRisk,
                 $"The etcd member {entry.PublishedName} cannot be removed without losing quorum. " +
                 "Repair the unhealthy members first.");
 }

@@ -32,7 +32,7 @@ public static class AlarmRules
                     member.Name, MemberPhase.Replacing, "Its data differs from the other members' data.")
                 { Cause = ReplacementCause.Outvoted }
                 : new ClusterAction.Blocked(
-                    Obstacle.Corrupt,
+                    BlockReason.Corrupt,
                     $"{member.Name} has a CORRUPT alarm, but cannot be replaced without losing quorum. " +
                     "Repair the other members, or recover the cluster from a snapshot.");
         }
@@ -94,7 +94,7 @@ public static class AlarmRules
             : context.Observed.CompactionFailure is { } failure
                 ? $"Compaction failed and will be retried: {failure.Why}"
                 : Advice(context);
-        return new ClusterAction.Blocked(Obstacle.StoreFull, "The database has reached its quota. " + text);
+        return new ClusterAction.Blocked(BlockReason.StoreFull, "The database has reached its quota. " + text);
     }
 
     /// <summary>Any member may have the last good copy, so none is removed, and the alarm stays.</summary>
@@ -111,7 +111,7 @@ public static class AlarmRules
         string? hashes = context.Members.OrderBy(member => !member.IsLeader)
             .Select(member => member.Answer?.Hashes?.Describe(NameOf)).FirstOrDefault(each => each is not null);
         return new ClusterAction.Blocked(
-            Obstacle.Corrupt,
+            BlockReason.Corrupt,
             "The members' data differed, and no majority showed which is right. " +
             (hashes is null ? "'etcdctl endpoint hashkv --cluster' shows the hashes. " : $"Hashes {hashes}. ") +
             "If they still differ, compare the keys, and remove the wrong member with 'etcdctl member remove'. " +
@@ -121,7 +121,7 @@ public static class AlarmRules
     private static ClusterAction.Blocked? ReportFullMemory(PlanContext context) =>
         context.Members.FirstOrDefault(member => member.Answer is { IsMemoryFull: true }) is { } full
             ? new ClusterAction.Blocked(
-                Obstacle.StoreFull,
+                BlockReason.StoreFull,
                 $"{full.Name} rejects writes because its memory is nearly full. Raise " +
                 "spec.resources.limits.memory, or delete keys and compact.")
             : null;

@@ -59,8 +59,8 @@ internal static class CopyRules
         var usable = found.Where(each => each.Contents.Problem is null).ToList();
         if (usable.Count > 0 && mayBeHere && usable.All(each => each.Contents.HasOwnAddress))
             return new ClusterAction.ResumeVolume(volumes[0].Member, volumes[0].Uid, "Its data was written here.");
-        if (DoubtOf(context, found) is { } doubt)
-            return new ClusterAction.Blocked(Obstacle.ResumeUncertain, doubt);
+        if (FindProblem(context, found) is { } problemOfCopies)
+            return new ClusterAction.Blocked(BlockReason.ResumeUncertain, problemOfCopies);
 
         ObservedVolume newest = usable.MaxBy(each => (each.Contents.Term, each.Contents.Index)).Volume;
         return new ClusterAction.TakeCopy(
@@ -74,7 +74,8 @@ internal static class CopyRules
         };
     }
 
-    private static string? DoubtOf(PlanContext context, List<(ObservedVolume Volume, VolumeContents Contents)> found)
+    private static string? FindProblem(
+        PlanContext context, List<(ObservedVolume Volume, VolumeContents Contents)> found)
     {
         VolumeContents[] usable = [.. found.Select(each => each.Contents).Where(each => each.Problem is null)];
         string problems = string.Concat(found.Where(each => each.Contents.Problem is not null).Select(each =>
@@ -117,7 +118,7 @@ internal static class CopyRules
                 $"to \"{volume.MarkedFor:x}\"."
             : "";
         return new ClusterAction.Blocked(
-            Obstacle.ResumeUncertain,
+            BlockReason.ResumeUncertain,
             $"Pod {volume.Member} cannot inspect its restored volume ({failure.TrimEnd('.')}). Its image must have " +
             $"the command kv-node data inspect. If the volume is at fault, delete the claim data-{volume.Member} to " +
             $"go on without it.{choice}");

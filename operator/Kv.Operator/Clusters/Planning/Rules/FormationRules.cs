@@ -23,7 +23,7 @@ public static class FormationRules
             {
                 string choice = context.HasFormed ? "" : $" To start from its data, set {ResumeRules.Field} to Copy.";
                 return new ClusterAction.Blocked(
-                    Obstacle.ForeignObject,
+                    BlockReason.ForeignObject,
                     $"The PersistentVolumeClaim for {member.Name} already exists and does not belong to this " +
                     $"cluster. Delete it if its data is not needed, or give the KvCluster another name.{choice}");
             }
@@ -36,7 +36,7 @@ public static class FormationRules
     }
 
     internal static ClusterAction.Blocked RefuseForeignPod(ObservedPod pod) => new(
-        Obstacle.ForeignObject,
+        BlockReason.ForeignObject,
         $"The Pod {pod.Member} already exists and does not belong to this cluster. Delete the Pod.");
 
     /// <summary>Rebuilds the record from the volumes if the status was lost, for example after a restore of Kubernetes'
@@ -99,7 +99,7 @@ public static class FormationRules
             if (hadAnother)
             {
                 return new ClusterAction.Blocked(
-                    Obstacle.DataLost,
+                    BlockReason.DataLost,
                     "The status of this cluster is lost, and only retained PersistentVolumeClaims of former members " +
                     "remain. If a restore set them aside, return to them with a KvRestore from oldVolumes. Otherwise " +
                     "create a new KvCluster from a snapshot, or delete them to start an empty cluster.");
@@ -112,7 +112,7 @@ public static class FormationRules
 
         bool isCopy = seed.Volume is { IsChosenCopy: true };
         if (!isCopy && seed.Pod is null && context.Observed.SnapshotProblem is { } problem)
-            return new ClusterAction.Blocked(Obstacle.RestoreFailed, problem);
+            return new ClusterAction.Blocked(BlockReason.RestoreFailed, problem);
         if (seed.Volume is null)
             return new ClusterAction.CreateVolume(seed.Name, "This is the cluster's first member.");
         if (seed.Volume.IsTerminating)
@@ -128,11 +128,11 @@ public static class FormationRules
         if ((VolumeRules.GrowFirst(context, seed) ?? ReattachRules.DeleteFailedPod(context)) is { } mending)
             return mending;
 
-        if (seed.Pod.Trouble == PodProblem.InitFailing)
+        if (seed.Pod.Problem == PodProblem.InitFailing)
         {
             string task = isCopy ? "detach its copied data" : "restore the snapshot";
             return new ClusterAction.Blocked(
-                Obstacle.RestoreFailed,
+                BlockReason.RestoreFailed,
                 $"{seed.Name} cannot {task}: {seed.Pod.ProblemText}.{VolumeRules.SuffixOf(context, seed)}");
         }
 
@@ -147,7 +147,7 @@ public static class FormationRules
         return isAlone
             ? new ClusterAction.RecordClusterId(seed.Answer!.ClusterId, $"{seed.Name} formed the cluster.")
             : new ClusterAction.Blocked(
-                Obstacle.UnexpectedMembers,
+                BlockReason.UnexpectedMembers,
                 $"{seed.Name} should have formed a new cluster by itself, but reports an unexpected member list of " +
                 $"size {members.Count}. Check whether its volume holds another cluster's data.");
     }

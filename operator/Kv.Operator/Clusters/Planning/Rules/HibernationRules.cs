@@ -92,8 +92,8 @@ public static class HibernationRules
                 Enter(Stopping, record.Snapshot, $"The snapshot {record.Snapshot} is verified. Stopping the members."),
             { EndedAt: { } ended } when context.Now - ended >= context.Desired.Times.BetweenUpgradeSnapshots =>
                 Ask(context),
-            { Trouble: { Length: > 0 } trouble } => Block(
-                $"the snapshot {record.Snapshot} has not succeeded. {trouble} To go on without it, annotate the " +
+            { Problem: { Length: > 0 } problem } => Block(
+                $"the snapshot {record.Snapshot} has not succeeded. {problem} To go on without it, annotate the " +
                 "cluster with kvoperator.io/hibernate-without-snapshot=true."),
             _ => new ClusterAction.Wait($"the snapshot {record.Snapshot} to complete", Recheck),
         };
@@ -122,7 +122,7 @@ public static class HibernationRules
         context.Observed.Pods.Where(pod => pod is { IsOurs: true } and not { IsTerminating: true, NodeDownSince: { } });
 
     private static ClusterAction.Blocked Block(string why) =>
-        new(Obstacle.HibernationBlocked, $"The cluster does not hibernate, because {why}");
+        new(BlockReason.HibernationBlocked, $"The cluster does not hibernate, because {why}");
 
     private static ClusterAction.AdvanceHibernation Enter(HibernationStep step, string snapshot, string why) =>
         new(step, snapshot, why);

@@ -149,7 +149,7 @@ public static class JoiningRules
 
         if (member.Answer is { } answer && IsOfThisCluster(context, member, answer))
         {
-            if (Mark(context, member) is { } mark)
+            if (MarkVolume(context, member) is { } mark)
                 return mark;
             if (HasCaughtUp(context, member))
                 return Promote(context, member);
@@ -161,7 +161,7 @@ public static class JoiningRules
 
     /// <summary>If every node already has a member, the replacement of a serving member has nowhere to run.</summary>
     private static string RoomAdvice(PlanContext context, MemberContext member) =>
-        member.Pod is { Trouble: PodProblem.Unschedulable } &&
+        member.Pod is { Problem: PodProblem.Unschedulable } &&
         context.Members.FirstOrDefault(other => other is { HasFailed: true, IsHealthy: true }) is { } old &&
         context.CanSpare(old)
             ? $". If it needs the node of {old.Name}, add a node or delete the pod {old.Name}"
@@ -195,13 +195,13 @@ public static class JoiningRules
         // A promotion is complete only when every member has applied it; until then some use the old configuration.
         if (answer.IsLearner || !context.DoViewsAgree)
             return null;
-        return (ClusterAction?)Mark(context, member) ?? Finish(member);
+        return (ClusterAction?)MarkVolume(context, member) ?? Finish(member);
     }
 
     private static ClusterAction.EnterPhase Finish(MemberContext member) =>
         new(member.Name, MemberPhase.Ready, "It joined as a voter.") { IsEndOfJoining = true };
 
-    private static ClusterAction.MarkVolume? Mark(PlanContext context, MemberContext member) =>
+    private static ClusterAction.MarkVolume? MarkVolume(PlanContext context, MemberContext member) =>
         member.Volume!.MarkedFor == 0
             ? new ClusterAction.MarkVolume(
                 member.Name, member.Volume.Uid, context.Observed.Record.ClusterId, "It now holds the cluster's data.")

@@ -34,10 +34,10 @@ public static class LifecycleRules
             : null;
 
     public static ClusterAction? RefuseInvalid(PlanContext context) =>
-        context.Desired.Problem is { } problem ? new ClusterAction.Blocked(Obstacle.InvalidSpec, problem) : null;
+        context.Desired.Problem is { } problem ? new ClusterAction.Blocked(BlockReason.InvalidSpec, problem) : null;
 
     public static ClusterAction? ReportRefusal(PlanContext context) =>
-        context.Desired.Refusal is { } refusal ? new ClusterAction.Blocked(Obstacle.InvalidSpec, refusal) : null;
+        context.Desired.Refusal is { } refusal ? new ClusterAction.Blocked(BlockReason.InvalidSpec, refusal) : null;
 
     private static ClusterAction? Volumes(PlanContext context)
     {

@@ -16,7 +16,7 @@ public static class QuorumRules
         return !isLost
             ? null
             : RecoveryRules.RefuseRequest(context) ?? new ClusterAction.Blocked(
-                Obstacle.DataLost,
+                BlockReason.DataLost,
                 "All volumes with the cluster's data are lost. " +
                 "Recover the cluster from a snapshot or its archive with a KvRestore.");
     }
@@ -29,7 +29,7 @@ public static class QuorumRules
         if (context.HasAlarm(AlarmKind.Corrupt) && context.Observed.Members is not null)
         {
             return new ClusterAction.Blocked(
-                Obstacle.Corrupt,
+                BlockReason.Corrupt,
                 "The cluster has no quorum: too many members are unhealthy or have a CORRUPT alarm. " +
                 "Recover it with a KvRestore.");
         }
@@ -40,17 +40,17 @@ public static class QuorumRules
 
         string missing = string.Join(
             ", ", context.Members.Where(member => !member.IsHealthy && member.Record.Phase != MemberPhase.Joining)
-                .Select(member => member.Name + Trouble(member)));
+                .Select(member => member.Name + Problem(member)));
         string text = missing.Length == 0 ? "" : $". Unavailable members: {missing}";
         return context.HasLostQuorum
             ? new ClusterAction.Blocked(
-                Obstacle.QuorumLost,
+                BlockReason.QuorumLost,
                 $"The cluster has lost quorum{text}. Bring the members back or, if they are permanently lost, " +
                 "recover the cluster with a KvRestore.")
             : context.Wait($"a quorum of voters{text}");
     }
 
-    private static string Trouble(MemberContext member) => member switch
+    private static string Problem(MemberContext member) => member switch
     {
         { HasVolume: false } => " (its volume is lost)",
         { Pod: null } => " (it has no pod)",

@@ -33,14 +33,14 @@ public static class RecoveryRules
     /// <summary>Reports an annotation that will not bring the quorum back.</summary>
     public static ClusterAction? RefuseRequest(PlanContext context) =>
         context is { Observed.Record.Recovery: null, Quorum.Holds: false, Desired.Request.Problem: { } problem }
-            ? new ClusterAction.Blocked(Obstacle.RecoveryRefused, problem)
+            ? new ClusterAction.Blocked(BlockReason.RecoveryRefused, problem)
             : null;
 
     /// <summary>Reports the annotation of a cluster that has a quorum.</summary>
     public static ClusterAction? ReportRequest(PlanContext context) => context.Desired.Request switch
     {
         null or { IsHarmless: true } => null,
-        { Problem: { } problem } => new ClusterAction.Blocked(Obstacle.RecoveryRefused, problem),
+        { Problem: { } problem } => new ClusterAction.Blocked(BlockReason.RecoveryRefused, problem),
         _ => context.Wait("the KvRestore of the recover annotation to prepare the data"),
     };
 

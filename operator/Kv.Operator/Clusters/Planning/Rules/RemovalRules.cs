@@ -26,7 +26,7 @@ public static class RemovalRules
             return null;
         return context.DoViewsAgree
             ? new ClusterAction.Blocked(
-                Obstacle.QuorumAtRisk,
+                BlockReason.QuorumAtRisk,
                 $"{member.Name} cannot be removed without losing quorum. Repair the unhealthy members first.")
             : context.Wait($"all voters to agree on the member list before {member.Name} is removed");
     }
@@ -173,7 +173,7 @@ public static class RemovalRules
         { Record.Cause: ReplacementCause.Unhealthy } => "Its database may be intact.",
         { Record: { Phase: MemberPhase.Replacing, Cause: null }, Volume.MarkedFor: not 0 } =>
             "The cause of its replacement was not recorded.",
-        { Pod.HasExternalFault: true, Volume.MarkedFor: not 0, HasFailed: true } =>
+        { Pod.HasExternalProblem: true, Volume.MarkedFor: not 0, HasFailed: true } =>
             "The member did not fail because of its data.",
         { Volume.IsResumed: true, Record.Phase: MemberPhase.Replacing, IsMoving: false } =>
             "An earlier KvCluster had retained it.",

@@ -38,7 +38,7 @@ public static class RepairRules
             return context.Wait($"pod {member.Name} to terminate and be recreated");
         if (member.Pod.LacksRoomToCatchUp)
             return MakeRoom(context, member);
-        bool mayGrow = (member.Pod.HasExternalFault || member.Pod.LacksRoomToRepair) &&
+        bool mayGrow = (member.Pod.HasExternalProblem || member.Pod.LacksRoomToRepair) &&
             context.Observed.ResizeRefusal is null;
         if (mayGrow && VolumeRules.GrowFirst(context, member) is { } growing)
             return growing;
@@ -79,7 +79,7 @@ public static class RepairRules
         return member.IsHealthy || context.Quorum.AllowsRemovalOf(isHealthy: false)
             ? Replace(member, cause, why)
             : new ClusterAction.Blocked(
-                Obstacle.QuorumAtRisk,
+                BlockReason.QuorumAtRisk,
                 $"{member.Name} cannot be replaced without losing quorum. {why} Repair the other members first.");
     }
 
@@ -97,7 +97,7 @@ public static class RepairRules
     /// <summary>A crash loop is blamed on the member only if the same template works on another member. Running out of
     /// memory never is.</summary>
     private static bool CrashesAlone(PlanContext context, MemberContext member) =>
-        member.Pod is { Trouble: PodProblem.Crashing, HasExternalFault: false } pod &&
+        member.Pod is { Problem: PodProblem.Crashing, HasExternalProblem: false } pod &&
         member.IsDown && pod.Crashes >= context.Desired.Times.CrashesMax &&
         context.Ready.Any(other => other.IsHealthy && other.Pod?.Template == pod.Template);
 
@@ -112,7 +112,7 @@ public static class RepairRules
         bool isStalled = context.Now - member.Pod!.CreatedAt >= context.Desired.Times.RollDeadline;
         return isStalled && !member.Pod.IsAdvancing
             ? new ClusterAction.Blocked(
-                Obstacle.RolloutStalled,
+                BlockReason.RolloutStalled,
                 $"{member.Name} is unhealthy with the new settings{member.ProblemSuffix}. " +
                 "The rolling update has stopped. Fix or revert the change to the spec.")
             : context.Wait($"{member.Name} to become healthy with the new settings{member.ProblemSuffix}");
@@ -121,13 +121,13 @@ public static class RepairRules
     private static ClusterAction Restart(PlanContext context, MemberContext member)
     {
         // The kubelet retries by itself, and a new member's pod would meet the same fault.
-        if (member.Pod is { AwaitsStart: true, Trouble: PodProblem.None or PodProblem.NotStarting })
+        if (member.Pod is { AwaitsStart: true, Problem: PodProblem.None or PodProblem.NotStarting })
             return context.Wait($"pod {member.Name} to start{member.ProblemSuffix}");
 
         ClusterAction.Wait wait = context.Wait($"{member.Name} to recover{member.ProblemSuffix}");
         PlanTimeouts times = context.Desired.Times;
-        bool isHopeless = member.Pod!.Trouble is PodProblem.Unschedulable or PodProblem.ImageMissing ||
-            member.Pod.HasExternalFault;
+        bool isHopeless = member.Pod!.Problem is PodProblem.Unschedulable or PodProblem.ImageMissing ||
+            member.Pod.HasExternalProblem;
         bool isSlow = member.Answer is { ServesReads: true } || member.Pod.IsAdvancing;
         if (isHopeless || isSlow || member.SilentFor(context.Now) < times.SilentBeforeRestart)
             return wait;

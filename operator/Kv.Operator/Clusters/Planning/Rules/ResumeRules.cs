@@ -49,7 +49,9 @@ internal static class ResumeRules
         // The cluster that was running when the backup was taken is meant, not those that it had set aside.
         if (Array.Find(usable, volume => volume.IsRestoredWithSpec) is { } running)
             usable = [.. usable.Where(volume => volume.MarkedFor == running.MarkedFor)];
-        return DoubtOf(context, usable) is { } doubt ? Ask(doubt, usable) : Use(context, usable, usable[0].MarkedFor);
+        return FindProblem(context, usable) is { } problem
+            ? Ask(problem, usable)
+            : Use(context, usable, usable[0].MarkedFor);
     }
 
     /// <summary>Handles a joining member whose claim was left by a deleted KvCluster.</summary>
@@ -64,7 +66,7 @@ internal static class ResumeRules
             : new ClusterAction.ResumeVolume(member.Name, volume.Uid, "Its member is still in the member list.");
     }
 
-    private static string? DoubtOf(PlanContext context, ObservedVolume[] usable)
+    private static string? FindProblem(PlanContext context, ObservedVolume[] usable)
     {
         if (usable.Length == 0 && context.Observed.Volumes.Any(each => each is { IsLeftOver: true, IsStandby: true }))
             return "A deleted standby of this name left its volume. To use its data, add spec.standby again.";
@@ -101,13 +103,14 @@ internal static class ResumeRules
             ? new ClusterAction.ResumeVolume(next.Member, next.Uid, $"It holds data of the cluster {clusterId:x}.")
             : null;
 
-    private static ClusterAction.Blocked Ask(string doubt, ObservedVolume[] usable)
+    private static ClusterAction.Blocked Ask(string problem, ObservedVolume[] usable)
     {
         IEnumerable<string> choices = usable.OrderBy(volume => volume.Member, StringComparer.Ordinal)
             .GroupBy(volume => volume.MarkedFor, volume => volume.Member)
             .Select(members => $"to \"{members.Key:x}\" to resume from the volumes of {string.Join(", ", members)}")
             .Append("to None to start without the old data");
         return new ClusterAction.Blocked(
-            Obstacle.ResumeUncertain, $"{doubt} Set {Field} {string.Join("; or ", choices)}. Unused volumes are kept.");
+            BlockReason.ResumeUncertain,
+            $"{problem} Set {Field} {string.Join("; or ", choices)}. Unused volumes are kept.");
     }
 }

@@ -20,7 +20,7 @@ public static class RollingUpdateRules
         string come = string.Join(", ", now.Except(then));
         string gone = string.Join(", ", then.Except(now));
         return new ClusterAction.Blocked(
-            Obstacle.MembersChanged,
+            BlockReason.MembersChanged,
             "The member list was changed outside the operator during a rolling update (added: " +
             $"{(come.Length == 0 ? "none" : come)}; removed: {(gone.Length == 0 ? "none" : gone)}). " +
             "To continue, undo that change, or change the pod settings in the spec again.");
@@ -66,7 +66,7 @@ public static class RollingUpdateRules
         if (!context.AllowsStopOf(member))
         {
             return new ClusterAction.Blocked(
-                Obstacle.QuorumAtRisk,
+                BlockReason.QuorumAtRisk,
                 $"{member.Name} cannot be restarted without losing quorum. Repair the unhealthy members first.");
         }
 
@@ -88,7 +88,7 @@ public static class RollingUpdateRules
         if (LoweredLimits.ExceededBy(context, member) is { } exceeded)
         {
             return new ClusterAction.Blocked(
-                Obstacle.RolloutStalled,
+                BlockReason.RolloutStalled,
                 $"The new settings fail on {member.Name}: {exceeded.Cause}. Fix or revert the change to the spec.");
         }
 
@@ -96,7 +96,7 @@ public static class RollingUpdateRules
             context.Now - pod.CreatedAt >= context.Desired.Times.RollDeadline;
         return isStalled
             ? new ClusterAction.Blocked(
-                Obstacle.RolloutStalled,
+                BlockReason.RolloutStalled,
                 $"{member.Name} did not become ready with the new settings{member.ProblemSuffix}. " +
                 "Fix or revert the change to the spec.")
             : context.Wait($"{member.Name} to stay ready with the new settings");

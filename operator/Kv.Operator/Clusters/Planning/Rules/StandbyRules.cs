@@ -84,7 +84,7 @@ public static class StandbyRules
         if (left is not [var other, ..])
             return null;
         return (context.Desired.ResumeFrom != 0 ? ResumeRules.Resume(context) : null) ?? new ClusterAction.Blocked(
-            Obstacle.ResumeUncertain,
+            BlockReason.ResumeUncertain,
             "A deleted cluster of this name left volumes. To keep them and start the standby, set " +
             $"spec.standby.setAside to \"{other.MarkedFor:x}\". Only if no other site has taken over, serve their " +
             "data again by setting spec.storage.resumeFrom to that ID instead. Otherwise both sites take writes.");

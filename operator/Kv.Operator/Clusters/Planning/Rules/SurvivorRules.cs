@@ -17,7 +17,7 @@ internal static class SurvivorRules
         if (survivor is not { HasData: true })
         {
             return new ClusterAction.Blocked(
-                Obstacle.RecoveryFailed,
+                BlockReason.RecoveryFailed,
                 $"The volume of the survivor {recovery.Member} is lost. Request a recovery from a snapshot instead.");
         }
 
@@ -36,10 +36,10 @@ internal static class SurvivorRules
             return DeletePod(pod, "The pod was not created for this recovery.");
         if (UnblockSurvivor(context, survivor) is { } mending)
             return mending;
-        if (pod.Trouble == PodProblem.InitFailing)
+        if (pod.Problem == PodProblem.InitFailing)
         {
             return new ClusterAction.Blocked(
-                Obstacle.RecoveryFailed,
+                BlockReason.RecoveryFailed,
                 $"The survivor {survivor.Name} cannot start: " +
                 $"{pod.ProblemText}.{VolumeRules.SuffixOf(context, survivor)}");
         }

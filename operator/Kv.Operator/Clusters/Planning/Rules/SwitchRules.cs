@@ -27,21 +27,21 @@ internal static class SwitchRules
             };
         }
 
-        string? trouble = context.Observed.SuccessorDenial is { } denial ? $"it denies the operator access: {denial}"
-            : pod is { Trouble: not PodProblem.None } ? pod.ProblemText
+        string? problem = context.Observed.SuccessorDenial is { } denial ? $"it denies the operator access: {denial}"
+            : pod is { Problem: not PodProblem.None } ? pod.ProblemText
             : null;
-        int factor = pod is not null && trouble is null ? LoadingFactor : 1;
-        string cause = $"{recovery.Member} does not serve the restored data{(trouble is null ? "" : $": {trouble}")}.";
-        bool isAdvancing = trouble is null && pod is { IsAdvancing: true, Crashes: 0 };
+        int factor = pod is not null && problem is null ? LoadingFactor : 1;
+        string cause = $"{recovery.Member} does not serve the restored data{(problem is null ? "" : $": {problem}")}.";
+        bool isAdvancing = problem is null && pod is { IsAdvancing: true, Crashes: 0 };
         TimeSpan deadline = isAdvancing
             ? TimeSpan.MaxValue
             : (context.Desired.Times.SwitchDeadline * factor) + TimeToDetach(context, recovery, pod);
         string progress = pod is { IsAdvancing: true, ProblemText: [_, ..] text } ? $" ({text})" : "";
         return GiveUp(context, recovery, deadline, cause) ??
             Start(context, recovery, pod) ??
-            (trouble is null
+            (problem is null
                 ? context.Wait($"{recovery.Member} to serve the restored data{progress}")
-                : new ClusterAction.Blocked(Obstacle.RestoreFailed, cause));
+                : new ClusterAction.Blocked(BlockReason.RestoreFailed, cause));
     }
 
     public static ClusterAction Clear(PlanContext context, RecoveryRecord recovery)
@@ -86,7 +86,7 @@ internal static class SwitchRules
 
             return context.HasFormed
                 ? End(gone)
-                : new ClusterAction.Blocked(Obstacle.RestoreFailed, $"{gone} Create another KvRestore.");
+                : new ClusterAction.Blocked(BlockReason.RestoreFailed, $"{gone} Create another KvRestore.");
         }
 
         return context.HasFormed && RecoveryRules.RestoreOf(context, recovery) is { QuorumLostSince: null } &&
@@ -114,7 +114,7 @@ internal static class SwitchRules
 
         // A rollout window may open or close meanwhile, which is no reason to start again.
         bool isPromising = pod.ReadySince is not null || pod.IsAdvancing ||
-            (pod.Trouble == PodProblem.None && pod.Template == context.Rollout.Proven?.BuildsAs);
+            (pod.Problem == PodProblem.None && pod.Template == context.Rollout.Proven?.BuildsAs);
         bool isDead = pod.IsFinished || (!isPromising && pod.Template != context.Rollout.HashFor(pod.Member));
         return pod is { IsOurs: true, IsTerminating: false } && isDead
             ? RecoveryRules.DeletePod(pod, "The pod has stopped, or its settings are outdated.")

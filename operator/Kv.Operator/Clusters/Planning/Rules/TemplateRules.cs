@@ -20,7 +20,7 @@ public static class TemplateRules
             ? "To try it again, run kubectl kv restart."
             : "A Job checks it again later, or run kubectl kv restart.";
         return new ClusterAction.Blocked(
-            Obstacle.RolloutStalled,
+            BlockReason.RolloutStalled,
             $"The change of {fields ?? "the spec"} failed {where}: {failed.Error.TrimEnd('.')}. Each member keeps " +
             $"the settings with which it last served. Fix or revert the change. {retry}");
     }
@@ -63,7 +63,7 @@ public static class TemplateRules
     internal static MemberRecord Refresh(PlanContext context, MemberContext member, MemberRecord record)
     {
         bool isFailing =
-            member.Pod is { IsTerminating: false, NodeDownSince: null, Trouble: not PodProblem.Unschedulable } &&
+            member.Pod is { IsTerminating: false, NodeDownSince: null, Problem: not PodProblem.Unschedulable } &&
             (member.IsDown || (member is { IsVoter: true, IsHealthy: false } && context.Quorum.Holds));
         record = record with { FailingSince = isFailing ? record.FailingSince ?? context.Now : null };
         if (member is not { IsHealthy: true, Pod: { IsTerminating: false, ReadySince: { } since } pod })
@@ -157,7 +157,7 @@ public static class TemplateRules
 
         // If a rollout has stopped the member, its old settings are known to work. Otherwise a slow start may finish.
         bool wasServing = record.MembersBeforeRoll.Length > 0;
-        bool runsWithoutError = pod is { AwaitsStart: false, Trouble: PodProblem.None };
+        bool runsWithoutError = pod is { AwaitsStart: false, Problem: PodProblem.None };
         if (runsWithoutError)
             return wasServing || context.Quorum.Holds ? times.RollDeadline : times.LearnerDeadline;
 
@@ -172,7 +172,7 @@ public static class TemplateRules
     private static TimeSpan PatienceInOutage(PlanContext context, ObservedPod pod, bool wasServing)
     {
         TimeSpan brief = context.Desired.Times.FailingBeforeChange;
-        bool cannotRun = Exits(pod) || pod.Trouble == PodProblem.Unschedulable;
+        bool cannotRun = Exits(pod) || pod.Problem == PodProblem.Unschedulable;
         if (cannotRun)
             return wasServing ? TimeSpan.Zero : brief;
         if (wasServing)
@@ -190,7 +190,7 @@ public static class TemplateRules
             return true;
         if (pod.IsFinished || IsCrowdedOut(pod, own))
             return false;
-        if (member.Record.Phase == MemberPhase.Joining && !member.IsVoter && pod.Trouble != PodProblem.None)
+        if (member.Record.Phase == MemberPhase.Joining && !member.IsVoter && pod.Problem != PodProblem.None)
             return true;
         return member.FailingFor >=
             (Exits(pod) ? times.FailingBeforeChange : pod.AwaitsStart ? times.SilentBeforeRestart : times.RollDeadline);
@@ -198,9 +198,9 @@ public static class TemplateRules
 
     /// <summary>Whether the pod would lack a node with either template, as during a drain.</summary>
     private static bool IsCrowdedOut(ObservedPod pod, PodTemplate old) =>
-        pod.Trouble == PodProblem.Unschedulable && !old.HasOtherPlacement;
+        pod.Problem == PodProblem.Unschedulable && !old.HasOtherPlacement;
 
     /// <summary>Whether the pod has met an error, as opposed to waiting for a node, a volume or its data.</summary>
-    private static bool Exits(ObservedPod pod) => pod.Trouble
+    private static bool Exits(ObservedPod pod) => pod.Problem
         is PodProblem.Crashing or PodProblem.OutOfMemory or PodProblem.InitFailing or PodProblem.ImageMissing;
 }

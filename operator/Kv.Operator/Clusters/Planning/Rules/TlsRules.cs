@@ -92,14 +92,14 @@ public static class TlsRules
             return null;
 
         var next = new TlsState(state.Mode < desired.Mode ? state.Mode + 1 : state.Mode - 1);
-        ClusterAction? obstacle = (state.AcceptsBoth, next.AcceptsBoth) switch
+        ClusterAction? problem = (state.AcceptsBoth, next.AcceptsBoth) switch
         {
             (false, _) => BeforeAcceptingBoth(context, desired),
             (true, true) => UnlessRefused(context, desired, AwaitCertificates(context) ?? AwaitRoll(context)),
             _ => BeforeRefusing(context, desired, state, next.Mode),
         };
         string port = desired.Port.ToString().ToLowerInvariant();
-        return obstacle ?? new ClusterAction.SwitchTls(desired.Port, next, (state.AcceptsBoth, next.AcceptsBoth) switch
+        return problem ?? new ClusterAction.SwitchTls(desired.Port, next, (state.AcceptsBoth, next.AcceptsBoth) switch
         {
             (false, _) => $"The {port} port will accept both TLS and plain text.",
             (true, true) => $"The {port} port accepts both, and {NameOf(next.UsesTls)} is now used on it.",
@@ -109,8 +109,8 @@ public static class TlsRules
 
     private static ClusterAction? BeforeAcceptingBoth(PlanContext context, DesiredTls desired)
     {
-        if (UnlessRefused(context, desired, AwaitCertificates(context)) is { } obstacle)
-            return obstacle;
+        if (UnlessRefused(context, desired, AwaitCertificates(context)) is { } problem)
+            return problem;
 
         // The members may lack a quorum because some use TLS and others plain text. Accepting both repairs that.
         if (context.Observed.Members is null)
@@ -131,11 +131,11 @@ public static class TlsRules
         // If a member still runs in the target mode, nothing can depend yet on the protocol that this mode refuses.
         // Skipping the waits lets the user revert a stalled change.
         bool isUndone = context.Members.Any(member => member.Pod?.ModeOf(desired.Port) == next) ||
-            (next == Plain && context.Members is [{ IsDown: true, Pod.Trouble: not PodProblem.None }]);
+            (next == Plain && context.Members is [{ IsDown: true, Pod.Problem: not PodProblem.None }]);
         if (isUndone)
             return null;
-        if (UnlessRefused(context, desired, AwaitRoll(context)) is { } obstacle)
-            return obstacle;
+        if (UnlessRefused(context, desired, AwaitRoll(context)) is { } problem)
+            return problem;
         if (desired.Port == TlsPort.Peer)
             return Misaddressed(context, state) is { } entry ? context.Wait($"the new URL of {entry.Member}") : null;
         return desired.IsForced ? null : AwaitClients(context, hasTls: next == Plain);
@@ -172,7 +172,7 @@ public static class TlsRules
                 "spec.tls.client.users, and delete the KvUsers");
         }
 
-        (ClusterAction? obstacle, IssuerStep next, string what) = state.Step switch
+        (ClusterAction? problem, IssuerStep next, string what) = state.Step switch
         {
             None => (UnlessRefused(context, desired, AwaitBridge(context, desired, TimeSpan.Zero)), Copying,
                 "the members restart with a copy of the old certificate"),
@@ -184,7 +184,7 @@ public static class TlsRules
                 "the members restart, and trust only the new CA"),
             _ => (AwaitRoll(context), None, "the change is complete"),
         };
-        return obstacle ?? new ClusterAction.SwitchTls(
+        return problem ?? new ClusterAction.SwitchTls(
             desired.Port, state with { Step = next }, $"Changing the issuer in {desired.Field}: {what}.")
         {
             DropsBridge = next == None,
@@ -218,7 +218,7 @@ public static class TlsRules
             : next;
 
     private static ClusterAction.Blocked Refuse(DesiredTls desired, string why) =>
-        new(Obstacle.TlsChangeRefused, $"The change of {desired.Field} is on hold, because {why}.");
+        new(BlockReason.TlsChangeRefused, $"The change of {desired.Field} is on hold, because {why}.");
 
     private static MemberEntry? Misaddressed(PlanContext context, TlsState state) =>
         context.Observed.Members?.FirstOrDefault(entry =>

@@ -82,7 +82,7 @@ public static class UpgradeRules
             { EndedAt: { } ended } when context.Now - ended >= context.Desired.Times.BetweenUpgradeSnapshots =>
                 Ask(context, upgrade, asked.Attempt + 1),
             { EndedAt: not null } failed => Report(context, asked, upgrade, failed),
-            { Trouble.Length: > 0 } waiting => Report(context, asked, upgrade, waiting),
+            { Problem.Length: > 0 } waiting => Report(context, asked, upgrade, waiting),
             _ => context.Wait($"the snapshot {asked.Name} to complete before the upgrade to {upgrade.To}"),
         };
     }
@@ -125,8 +125,8 @@ public static class UpgradeRules
             ? $" To give {stranded.Name} the new image without it, set spec.upgrade.snapshotBefore to false."
             : "";
         return new ClusterAction.Blocked(
-            Obstacle.UpgradeSnapshotFailed,
+            BlockReason.UpgradeSnapshotFailed,
             $"The upgrade to {upgrade.To} is on hold because the snapshot {asked.Name} has not succeeded. " +
-            found.Trouble + wayOut);
+            found.Problem + wayOut);
     }
 }

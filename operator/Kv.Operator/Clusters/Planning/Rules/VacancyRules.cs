@@ -13,9 +13,9 @@ public static class VacancyRules
 {
     public static ClusterAction? Find(PlanContext context)
     {
-        if (Doubtful(context).FirstOrDefault(member => MayRecover(context, member)) is { } returned)
+        if (MaybeIntact(context).FirstOrDefault(member => MayRecover(context, member)) is { } returned)
             return new ClusterAction.EnterPhase(returned.Name, MemberPhase.Ready, "It no longer needs a replacement.");
-        if (Doubtful(context).FirstOrDefault(member => AwaitsPlace(context, member)) is not { } failed)
+        if (MaybeIntact(context).FirstOrDefault(member => AwaitsPlace(context, member)) is not { } failed)
             return null;
         if (context.Joiner is { } joiner)
             return Reserve(context, joiner, failed);
@@ -26,19 +26,19 @@ public static class VacancyRules
 
     /// <summary>The wait can take days, so the volumes of the other members still grow.</summary>
     public static ClusterAction? Await(PlanContext context) =>
-        Doubtful(context).FirstOrDefault(member => AwaitsPlace(context, member)) is { } failed
+        MaybeIntact(context).FirstOrDefault(member => AwaitsPlace(context, member)) is { } failed
             ? (ClusterAction?)(VolumeRules.Grow(context) as ClusterAction.GrowVolume) ?? context.Wait(
                 $"a place for the replacement of {failed.Name}{context.Joiner?.ProblemSuffix}. Until then " +
                 $"{failed.Name} keeps its vote. Bring its node back, or add a node")
             : null;
 
     internal static bool AwaitsPlace(PlanContext context, MemberContext member) =>
-        Doubtful(context).Contains(member) && member.Pod is not { NodeDownSince: null, IsNodeCordoned: false } &&
+        MaybeIntact(context).Contains(member) && member.Pod is not { NodeDownSince: null, IsNodeCordoned: false } &&
         context.Joiner is not ({ Answer: not null } or { IsVoter: true }) && !HasPlace(context);
 
     /// <summary>Whether an inspection pod is still needed to find or prove a place.</summary>
     internal static bool Reserves(PlanContext context, ObservedPod pod) =>
-        context.Joiner is { Entry: null } joiner && joiner.Name == pod.Member && Doubtful(context).Any();
+        context.Joiner is { Entry: null } joiner && joiner.Name == pod.Member && MaybeIntact(context).Any();
 
     /// <summary>The nodes on which another member would be one too many; null if there are none. The scheduler alone
     /// would give away a node while its member's pod is being recreated.</summary>
@@ -61,7 +61,7 @@ public static class VacancyRules
         context is { Desired: { NeedsOwnNodes: true, SpreadsOverNodes: true }, Joiner.Pod.Node: [_, ..] node } &&
         context.Ready.Any(member => member.Pod?.Node == node);
 
-    private static IEnumerable<MemberContext> Doubtful(PlanContext context) => context.Voters.Where(member =>
+    private static IEnumerable<MemberContext> MaybeIntact(PlanContext context) => context.Voters.Where(member =>
         member is { Record.Cause: ReplacementCause.Unhealthy, HasData: true } && !context.IsComplete);
 
     /// <summary>Whether the reason for the replacement has ended, so that the repair rules must judge again.</summary>

@@ -9,7 +9,8 @@ public static class VersionRules
 {
     /// <summary>Reports an unsupported version change.</summary>
     public static ClusterAction? Refuse(PlanContext context) => context.Desired.VersionRefusal is { } refusal
-        ? new ClusterAction.Blocked(Obstacle.UnsupportedVersion, refusal + " The members keep their current version.")
+        ? new ClusterAction.Blocked(
+            BlockReason.UnsupportedVersion, refusal + " The members keep their current version.")
         : null;
 
     /// <summary>Detects an image whose tag differs from the version it runs, which would invalidate later upgrade
@@ -28,7 +29,7 @@ public static class VersionRules
         return other is null
             ? null
             : new ClusterAction.Blocked(
-                Obstacle.UnexpectedVersion,
+                BlockReason.UnexpectedVersion,
                 $"The image of {other.Name} is tagged {desired}, but the member reports {kind} " +
                 $"{Reported(other)}. Use an image whose tag matches its {kind}.");
     }
@@ -56,7 +57,7 @@ public static class VersionRules
             if (VersionSteps.Parse(member.Answer!.Version) is { } runs && VersionSteps.IsLater(cluster, runs))
             {
                 return new ClusterAction.Blocked(
-                    Obstacle.UnexpectedVersion,
+                    BlockReason.UnexpectedVersion,
                     $"{member.Name} runs version {runs}, which is older than the cluster version {cluster}. " +
                     "Set a newer version in the spec.");
             }
@@ -69,7 +70,7 @@ public static class VersionRules
         string answers = string.Join(", ", said.Select(each => $"{each.Member.Name} reports {each.Cluster}"));
         return isLate
             ? new ClusterAction.Blocked(
-                Obstacle.UnexpectedVersion,
+                BlockReason.UnexpectedVersion,
                 $"The members disagree on the cluster version: {answers}. Check their logs.")
             : context.Wait($"all members to agree on the cluster version ({answers})");
     }

@@ -57,7 +57,7 @@ public static class VolumeRules
         if (isRefused)
         {
             return new ClusterAction.Blocked(
-                Obstacle.NotAllowed,
+                BlockReason.NotAllowed,
                 $"The API server refused to expand the volumes to spec.storage.size: {context.Observed.ResizeRefusal}");
         }
 
@@ -75,7 +75,7 @@ public static class VolumeRules
     internal static ClusterAction? GrowFirst(PlanContext context, MemberContext member)
     {
         bool isStuck = member is { Pod.LacksRoomToCatchUp: true }
-            or { IsDown: true, Pod.Trouble: PodProblem.InitFailing or PodProblem.Crashing };
+            or { IsDown: true, Pod.Problem: PodProblem.InitFailing or PodProblem.Crashing };
         if (!isStuck || member is not { HasVolume: true, Volume.CapacityBytes: not 0, Pod.IsTerminating: false })
             return null;
         if (member.Volume.RequestedBytes < context.Desired.VolumeBytes)
@@ -140,10 +140,10 @@ public static class VolumeRules
 
     private static string GrowthSuffix(PlanContext context, MemberContext member)
     {
-        string trouble = $": {member.Volume!.ProblemText}".TrimEnd(':', ' ', '.');
+        string problem = $": {member.Volume!.ProblemText}".TrimEnd(':', ' ', '.');
         int minutes = (int)context.Desired.Times.OnlineResizeTimeout.TotalMinutes;
         return CanRemountHelp(member)
-            ? $"{trouble}. If its file system does not grow within {minutes} minutes, the member is restarted once"
-            : trouble;
+            ? $"{problem}. If its file system does not grow within {minutes} minutes, the member is restarted once"
+            : problem;
     }
 }

@@ -52,7 +52,7 @@ internal static class LeaderPreferenceSender
             var request = new SetPreferredRequest { IsPreferred = isPreferred };
             return await new MemberState.MemberStateClient(member).SetPreferredAsync(request, options);
         }
-        catch (RpcException unknown) when (unknown.StatusCode == StatusCode.Unimplemented)
+        catch (RpcException exception) when (exception.StatusCode == StatusCode.Unimplemented)
         {
             await StatusHeaders.SetPreferredAsync(member, isPreferred, options);
             return new SetPreferredResponse();

@@ -48,11 +48,11 @@ public sealed class PrefixQuotaKeeper
     {
         DateTimeOffset now = observation.Observed.Now;
         string text = TextOf(cluster.Spec.PrefixQuotas);
-        string?[] faults = cluster.Spec.Paused == true
+        string?[] problems = cluster.Spec.Paused == true
             ? []
             : await Task.WhenAll(
                 observation.Observed.Answers.Select(each => SendAsync(each, text, observation, calls, token)));
-        string why = string.Join(' ', faults.OfType<string>());
+        string why = string.Join(' ', problems.OfType<string>());
         if (why.Length > 0 && (why != _reported.Why || now - _reported.At > ReportInterval))
         {
             events.Publish(cluster, isWarning: true, NotEnforced, why);
@@ -125,11 +125,11 @@ public sealed class PrefixQuotaKeeper
                 token);
             return null;
         }
-        catch (MemberCallException refused)
+        catch (MemberCallException exception)
         {
             lock (_failed)
-                _failed[member.Member] = (now, wanted, $"{refused.Message}.");
-            return $"{refused.Message}.";
+                _failed[member.Member] = (now, wanted, $"{exception.Message}.");
+            return $"{exception.Message}.";
         }
     }
 }

@@ -43,7 +43,7 @@ public sealed class RolloutCheck
             : await RunAsync(client, clock, layout, template, cancellationToken);
         if (result is null)
             return observed with { AwaitsCheck = true };
-        if (context.Rollout.IsInDoubt)
+        if (context.Rollout.IsMemberGone)
             failed = failed! with { Member = "", Attempts = 0 };
         string? error = result.Error ?? (!result.HasPassed && failed is { ShowsInCheck: true } ? failed.Error : null);
         if (error is not null)
@@ -83,9 +83,9 @@ public sealed class RolloutCheck
                 await client.DeleteAsync(job, "Background", token);
             return result;
         }
-        catch (KubernetesException refused)
+        catch (KubernetesException exception)
         {
-            return refused.IsRefusal ? new Result(HasPassed: false) : null;
+            return exception.IsRefusal ? new Result(HasPassed: false) : null;
         }
     }
 
@@ -102,7 +102,7 @@ public sealed class RolloutCheck
     private static Result? ResultOf(V1Pod pod)
     {
         ObservedPod found = ObservedStateReader.Read(pod, pod.Name(), "");
-        if (found.Trouble is PodProblem.Crashing or PodProblem.ImageMissing)
+        if (found.Problem is PodProblem.Crashing or PodProblem.ImageMissing)
             return new Result(HasPassed: false, found.ProblemText);
         return StateOf(pod)?.Terminated is { } ended ? new Result(ended.ExitCode == 0) : null;
     }

@@ -1,7 +1,6 @@
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Archives;
-using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Planning.Context;
 using Kv.Operator.Clusters.Status;
 using Kv.Operator.Resources;
@@ -9,8 +8,9 @@ using Kv.Operator.Sites.Planning;
 
 namespace Kv.Operator.Sites.Sealing;
 
-/// <summary>Decides the next step of a source's seal. <see cref="SealKeeper"/> saves it, and then takes it.</summary>
-internal static class SealRules
+/// <summary>Decides the next step of a source's seal. <see cref="SourceSealKeeper"/> saves it, and then takes
+/// it.</summary>
+internal static class SourceSealRules
 {
     private const int CalledOffMax = 32;
 
@@ -41,7 +41,7 @@ internal static class SealRules
         if (unlocked is not null && !WasCalledOff(seal, unlocked) && (!isActive || unlocked == seal.Id))
         {
             // A person who lifts the seal of a replaced source overrules the mark too.
-            return Lift(seal, unlocked, overruled: isActive ? OfMark(cluster) : null);
+            return Lift(seal, unlocked, overruled: isActive ? SealOfNotice(cluster) : null);
         }
 
         string? onLeader = OnLeader(view);
@@ -56,14 +56,14 @@ internal static class SealRules
             return Begin(seal, onLeader);
         if (seal.Step == SealStep.Lifting)
             return null;
-        return OfMark(cluster) is { } marked && !WasCalledOff(seal, marked)
-            ? Begin(seal, marked)
+        return SealOfNotice(cluster) is { } ofNotice && !WasCalledOff(seal, ofNotice)
+            ? Begin(seal, ofNotice)
             : AnswerRequest(cluster, view, seal);
     }
 
     /// <summary>The seal with which a replaced source stops its writes. It has none of a switchover's preconditions,
     /// because the other site takes writes already.</summary>
-    private static string? OfMark(V1KvCluster cluster) =>
+    private static string? SealOfNotice(V1KvCluster cluster) =>
         cluster.Status.Archive?.ReplacedBy is { } successor ? ShortHash.Of($"replaced by {successor}") : null;
 
     private static KvSealStatus? AnswerRequest(V1KvCluster cluster, PlanContext view, KvSealStatus seal)
@@ -91,19 +91,19 @@ internal static class SealRules
 
     // The plan lifts the seal of a promotion, which must never become that of a source.
     private static string? OnLeader(PlanContext view) =>
-        PromotionRules.IsSealed(view) ? null : view.LeaderAnswer?.Seal;
+        PromotionRules.HasPromotionSeal(view) ? null : view.LeaderAnswer?.Seal;
 
     private static string? WhyRefused(V1KvCluster cluster, PlanContext view, SealRequest request)
     {
         if (request.ClusterId != cluster.Status.ClusterId)
             return "The standby follows another cluster.";
-        if (view.Desired.Replacement is not null)
+        if (view.Desired.SourceNotice is not null)
             return "Another standby has already replaced this cluster.";
         if (request.ExpiresAt < view.Now.ToUnixTimeSeconds())
             return "The request has expired.";
         if (cluster.Status.Recovery is not null || view.Desired.IsHibernated)
             return "The cluster is being restored, or hibernates.";
-        if (PromotionRules.IsSealed(view))
+        if (PromotionRules.HasPromotionSeal(view))
             return "The cluster's own promotion has not ended.";
         if (view.Others.Any())
             return "etcd members belong to the cluster, and cannot be sealed. Finish the adoption first.";

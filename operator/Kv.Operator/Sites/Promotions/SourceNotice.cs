@@ -4,7 +4,7 @@ using Kv.Operator.Api;
 using Kv.Operator.Backups.Archives;
 using Kv.Operator.Backups.Destinations;
 using Kv.Operator.Clusters.Configuration;
-using Kv.Operator.Clusters.Status;
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Resources;
 using Kv.Operator.Resources.Jobs;
 using Kv.Operator.Resources.MemberPods;
@@ -15,7 +15,7 @@ namespace Kv.Operator.Sites.Promotions;
 
 /// <summary>Builds and judges the Jobs that mark the source's archive as replaced. The mark names the successor, and
 /// is signed with the archive's private key, so that write access to the bucket cannot stop a cluster.</summary>
-internal static class SourceMark
+internal static class SourceNotice
 {
     private static readonly TimeSpan BetweenAttempts = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan HurryFor = TimeSpan.FromDays(3);
@@ -48,17 +48,18 @@ internal static class SourceMark
         Build(layout, name, [$"--cluster-id={sourceId}", "--dry-run"]);
 
     /// <param name="before">The condition SourceNotified. A failure stays visible during the next attempt.</param>
-    public static Verdict Assess(FolderOutcome outcome, string? sourceId, V1Condition? before)
+    public static Assessment Assess(FolderOutcome outcome, string? sourceId, V1Condition? before)
     {
         string marked = $"The archive of {sourceId} says that it was replaced.";
         return outcome switch
         {
             { Failure: { } failure } =>
-                Verdict.False(failure.Reason, $"The source's archive cannot be marked: {failure.Message}"),
-            { Output: { } output } when Stops(output) => Verdict.True("Marked", marked),
-            { Output: not null } => Verdict.True("Marked", $"{marked} This mark only warns, so hibernate the source."),
-            _ when before?.Status == "False" => Verdict.False(before.Reason, before.Message),
-            _ => Verdict.Unknown("Marking", "A Job marks the source's archive."),
+                Assessment.False(failure.Reason, $"The source's archive cannot be marked: {failure.Message}"),
+            { Output: { } output } when Stops(output) => Assessment.True("Marked", marked),
+            { Output: not null } =>
+                Assessment.True("Marked", $"{marked} This mark only warns, so hibernate the source."),
+            _ when before?.Status == "False" => Assessment.False(before.Reason, before.Message),
+            _ => Assessment.Unknown("Marking", "A Job marks the source's archive."),
         };
     }
 
@@ -72,7 +73,7 @@ internal static class SourceMark
     }
 
     /// <summary>Whether the Job's result says that the mark stops the source. Otherwise it only warns.</summary>
-    public static bool Stops(string output) => JobResult.Parse<MarkResult>(output)?.Stops == true;
+    public static bool Stops(string output) => JobResult.Parse<NoticeResult>(output)?.Stops == true;
 
     /// <summary>The last revision of the source that a promoted member has; null if its pod does not say.</summary>
     public static long? RevisionIn(V1Pod? member)
@@ -90,5 +91,5 @@ internal static class SourceMark
         return job;
     }
 
-    private sealed record MarkResult(bool Stops);
+    private sealed record NoticeResult(bool Stops);
 }

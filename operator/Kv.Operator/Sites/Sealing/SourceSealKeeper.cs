@@ -10,28 +10,28 @@ namespace Kv.Operator.Sites.Sealing;
 
 /// <summary>Seals the source of a switchover, and lifts the seal for its key. The seal is in the members' data, so
 /// neither removing an annotation nor losing the status lifts it. Each step is saved before it is taken.</summary>
-internal sealed class SealKeeper(IKubernetesClient client, IMemberClient calls, ISnapshotEvents events)
+internal sealed class SourceSealKeeper(IKubernetesClient client, IMemberClient calls, ISnapshotEvents events)
 {
     /// <param name="voter">Null if no member serves.</param>
     public async Task KeepAsync(V1KvCluster cluster, PlanContext view, MemberEndpoint? voter, CancellationToken token)
     {
-        if (SealRules.Decide(cluster, view) is { } next)
+        if (SourceSealRules.Decide(cluster, view) is { } next)
             cluster = await SaveAsync(cluster, next, token);
         if (cluster.Status.Seal is null || voter is null)
             return;
         KvSealStatus status = KubernetesJson.Clone(cluster.Status.Seal);
         try
         {
-            if (SealRules.CalledOffOnLeader(cluster, view) is { } late)
+            if (SourceSealRules.CalledOffOnLeader(cluster, view) is { } late)
                 await calls.SealAsync(voter, late, isSealed: false, token);
             if (status.Step is not (SealStep.Sealing or SealStep.Lifting))
                 return;
             await calls.SealAsync(voter, status.Id!, status.Step == SealStep.Sealing, token);
             (status.Step, status.Message) = (status.Step == SealStep.Sealing ? SealStep.Sealed : SealStep.Lifted, null);
         }
-        catch (MemberCallException failure)
+        catch (MemberCallException exception)
         {
-            status.Message = failure.Message;
+            status.Message = exception.Message;
         }
 
         await SaveAsync(cluster, status, token);
