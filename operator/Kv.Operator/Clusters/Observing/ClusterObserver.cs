@@ -3,7 +3,6 @@ using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Access.Certificates;
 using Kv.Operator.Api;
-using Kv.Operator.Backups.Restores;
 using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Clusters.Adoption;
 using Kv.Operator.Clusters.Configuration;

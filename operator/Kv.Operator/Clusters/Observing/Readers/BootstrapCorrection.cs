@@ -3,7 +3,7 @@ using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Resources.MemberPods;
 
-namespace Kv.Operator.Backups.Restores;
+namespace Kv.Operator.Clusters.Observing.Readers;
 
 /// <summary>Applies a corrected spec.bootstrap.fromSnapshot. The restore container is not part of the template hash,
 /// so a first member that restores from another source is marked as outdated here.</summary>
