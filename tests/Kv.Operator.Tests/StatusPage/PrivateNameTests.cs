@@ -1,6 +1,5 @@
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Model;
-using Kv.Operator.Pages;
 using Kv.Operator.StatusPage;
 using Kvoperator;
 using static System.StringComparison;

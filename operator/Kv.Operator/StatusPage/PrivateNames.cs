@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Kv.Operator.Pages;
+namespace Kv.Operator.StatusPage;
 
 /// <summary>The page has no login, but repeats statuses and events, which Kubernetes protects. Some of those name a
 /// cluster's clients, or the key before whose deletion it is restored.</summary>
