@@ -3,8 +3,8 @@ using Kv.Operator.Clusters.Planning.Context;
 
 namespace Kv.Operator.Clusters.Planning.Rules;
 
-/// <summary>Bootstraps a one-member cluster. All later members join as learners, because a static bootstrap of several
-/// members could split and could not be changed halfway.</summary>
+/// <summary>Forms a new cluster from a single member, the seed. All later members join as learners, because a static
+/// bootstrap of several members could split into separate clusters, and could not be changed halfway.</summary>
 public static class FormationRules
 {
     public static ClusterAction? AddFinalizer(PlanContext context) =>
@@ -12,7 +12,9 @@ public static class FormationRules
             ? null
             : new ClusterAction.AddFinalizer("Adding the finalizer to the new cluster.");
 
-    /// <summary>Another owner's objects are never taken over, overwritten or deleted.</summary>
+    /// <summary>Blocks the plan if a member's claim or pod belongs to another owner, because such objects must never be
+    /// taken over, overwritten or deleted. A claim that a deleted KvCluster of this name left for a joining member is
+    /// resolved without blocking, where possible. Returns null if all objects are this cluster's.</summary>
     public static ClusterAction? RefuseForeignObjects(PlanContext context)
     {
         foreach (MemberContext member in context.Members)
@@ -39,52 +41,8 @@ public static class FormationRules
         BlockReason.ForeignObject,
         $"The Pod {pod.Member} already exists and does not belong to this cluster. Delete the Pod.");
 
-    /// <summary>Rebuilds the record from the volumes if the status was lost, for example after a restore of Kubernetes'
-    /// own etcd.</summary>
-    public static ClusterAction? RebuildStatus(PlanContext context)
-    {
-        if (ResumeRules.Resume(context) is { } resuming)
-            return resuming;
-
-        ObservedVolume[] ours =
-        [
-            .. context.Observed.Volumes
-                .Where(volume => volume is { IsOurs: true, IsRetained: false, IsTerminating: false }),
-        ];
-        if (!context.HasFormed && ours.FirstOrDefault(volume => volume.MarkedFor != 0) is { } marked)
-        {
-            return new ClusterAction.RecordClusterId(
-                marked.MarkedFor, $"Restored the cluster ID from the volume of {marked.Member}.");
-        }
-
-        if (ours.FirstOrDefault(volume => context.Observed.Record.Find(volume.Member) is null) is { } unknown)
-            return RebuildStatus(context, unknown);
-
-        ObservedPod? stray = context.Observed.Pods.FirstOrDefault(pod =>
-            pod is { IsTerminating: false, IsBeingRestored: false } and ({ IsOurs: true } or { IsLeftOver: true }) &&
-            context.Observed.Record.Find(pod.Member) is null);
-        return stray is null
-            ? RecallFromMembers(context)
-            : new ClusterAction.DeletePod(
-                stray.Member, stray.Uid, stray.Version, "The pod belongs to no known member.");
-    }
-
-    /// <summary>Records a member that the operator added but has no record of, because the request seemed to have
-    /// failed. As a learner it would block other joins, so it must be promoted or removed.</summary>
-    private static ClusterAction.RebuildStatus? RecallFromMembers(PlanContext context)
-    {
-        MemberEntry? stray = (context.Observed.Members ?? []).FirstOrDefault(entry =>
-            context.HasFormed && context.Desired.SerialOf(entry.Member) >= 0 &&
-            context.Observed.Record.Find(entry.Member) is null);
-        return stray is null
-            ? null
-            : new ClusterAction.RebuildStatus(
-                stray.Member,
-                context.Desired.SerialOf(stray.Member),
-                MemberPhase.Joining,
-                "It is in the member list but was missing from the status.");
-    }
-
+    /// <summary>Takes the next step in forming the cluster: records the first member, creates its volume and its pod,
+    /// and records the cluster ID that the member reports. Returns null once the ID is known.</summary>
     public static ClusterAction? Bootstrap(PlanContext context)
     {
         if (context.HasFormed)
@@ -94,9 +52,9 @@ public static class FormationRules
 
         if (context.Members is not [{ } seed, ..])
         {
-            bool hadAnother = context.Observed.Record.Recovery is null &&
+            bool hasFormerMembers = context.Observed.Record.Recovery is null &&
                 context.Observed.Volumes.Any(volume => volume is { IsOurs: true, IsRetained: true, MarkedFor: not 0 });
-            if (hadAnother)
+            if (hasFormerMembers)
             {
                 return new ClusterAction.Blocked(
                     BlockReason.DataLost,
@@ -138,10 +96,10 @@ public static class FormationRules
 
         return seed.Answer is null || context.Observed.Members is null
             ? context.Wait($"{seed.Name} to form the cluster{seed.ProblemSuffix}")
-            : Latch(seed, context.Observed.Members);
+            : RecordIdOfSeed(seed, context.Observed.Members);
     }
 
-    private static ClusterAction Latch(MemberContext seed, IReadOnlyList<MemberEntry> members)
+    private static ClusterAction RecordIdOfSeed(MemberContext seed, IReadOnlyList<MemberEntry> members)
     {
         bool isAlone = members.Count == 1 && members[0].Member == seed.Name;
         return isAlone
@@ -150,22 +108,5 @@ public static class FormationRules
                 BlockReason.UnexpectedMembers,
                 $"{seed.Name} should have formed a new cluster by itself, but reports an unexpected member list of " +
                 $"size {members.Count}. Check whether its volume holds another cluster's data.");
-    }
-
-    private static ClusterAction? RebuildStatus(PlanContext context, ObservedVolume volume)
-    {
-        int serial = context.Desired.SerialOf(volume.Member);
-        if (serial < 0)
-            return null;
-
-        if (!context.HasFormed)
-        {
-            string why = volume.IsChosenCopy ? "It has the copied data." : "An unused volume already exists for it.";
-            return new ClusterAction.Join(volume.Member, serial, IsSeed: true, why);
-        }
-
-        MemberPhase phase = volume.MarkedFor == 0 ? MemberPhase.Joining : MemberPhase.Ready;
-        return new ClusterAction.RebuildStatus(
-            volume.Member, serial, phase, "It has a volume but was missing from the status.");
     }
 }
