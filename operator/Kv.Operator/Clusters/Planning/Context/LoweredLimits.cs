@@ -7,17 +7,21 @@ namespace Kv.Operator.Clusters.Planning.Context;
 /// cure for a store that is already full.</summary>
 internal static class LoweredLimits
 {
-    /// <summary>Null if the member's data fits the desired settings, or if that is not known yet.</summary>
+    /// <summary>Returns the lowered quota or memory limit that the member's data exceeds. Returns null if the data fits
+    /// the desired settings, if that is not known yet, or if no rollout has given those settings to the
+    /// member.</summary>
     public static ExceededLimit? ExceededBy(PlanContext context, MemberContext member)
     {
-        // After a revert, a member that never got the withdrawn settings must not be sent "back" to them.
+        // Only a member that a rollout has given the desired settings can fail with them. Otherwise, after the user
+        // reverts a change, a member that never got the withdrawn settings could be sent "back" to them.
         if (member.Record.RolledTo != context.Desired.Template)
             return null;
         return QuotaExceededBy(context, member) ?? MemoryExceededBy(context, member);
     }
 
-    /// <summary>The size of the database shows this before any member has tried the quota. One write on such a member
-    /// would raise an alarm that stops the writes of all members.</summary>
+    /// <summary>Returns the exceeded limit if the spec lowers the quota to the size of the member's database or below,
+    /// and null otherwise. The size shows the problem before any member runs with the new quota. That matters, because
+    /// one write on such a member would raise an alarm that stops the writes of all members.</summary>
     public static ExceededLimit? QuotaExceededBy(PlanContext context, MemberContext member)
     {
         long quota = context.Desired.QuotaBytes;
@@ -38,6 +42,6 @@ internal static class LoweredLimits
     }
 }
 
-/// <param name="Cause">What is wrong with the member, as a clause.</param>
-/// <param name="Earlier">The newest template that has served with a higher limit.</param>
+/// <param name="Cause">The member's problem, worded as a clause that a status message can include.</param>
+/// <param name="Earlier">The newest template that has a higher limit, and with which a member has served.</param>
 internal sealed record ExceededLimit(string Cause, PodTemplate Earlier);

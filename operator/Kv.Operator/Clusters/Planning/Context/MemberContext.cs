@@ -2,7 +2,8 @@ using Kv.Operator.Clusters.Model;
 
 namespace Kv.Operator.Clusters.Planning.Context;
 
-/// <summary>One member's record, pod, volume, member list entry and reported status, joined by name.</summary>
+/// <summary>Everything that is known about one member: its record in the status, its pod, its volume, its entry in
+/// etcd's member list, and the status that it has reported (its answer).</summary>
 public sealed class MemberContext(
     PlanContext context,
     MemberRecord record,
@@ -46,14 +47,16 @@ public sealed class MemberContext(
 
     public bool IsMoving => record is { Phase: MemberPhase.Replacing, Cause: ReplacementCause.Placement };
 
-    /// <summary>Whether the member was a voter and is being replaced because of a fault.</summary>
+    /// <summary>Whether the member was a voter and is being replaced because of a problem. A move to a better node and
+    /// an aborted join are not failures.</summary>
     public bool HasFailed => record is
     {
         Phase: MemberPhase.Replacing,
         Cause: not (ReplacementCause.Placement or ReplacementCause.JoinAborted),
     };
 
-    /// <summary>Where its pod runs; null if it has none or is not scheduled.</summary>
+    /// <summary>The node and zone of the member's pod, or null if the member has no pod or the pod is not
+    /// scheduled.</summary>
     public Place? Place => pod is { Node.Length: > 0 } ? new Place(pod.Node, pod.Zone) : null;
 
     public bool IsOutdated => pod is { IsTerminating: false } && pod.Template != context.Desired.Template;
@@ -73,15 +76,23 @@ public sealed class MemberContext(
     public bool HasData => HasVolume && volume!.Origin != VolumeOrigin.Copy &&
         (volume.MarkedFor == context.Observed.Record.ClusterId || (volume.MarkedFor == 0 && IsFormingSeed));
 
-    /// <summary>Whether the member has ever had data of this cluster. If so, starting it empty would lose votes and
-    /// entries that it has acknowledged.</summary>
-    public bool HadData =>
-        record.Phase is MemberPhase.Ready or MemberPhase.Leaving || HasFailed || IsMoving ||
-        entry is { HasStarted: true } || (record.IsSeed && context.Observed.Record.ClusterId != 0);
+    /// <summary>Whether the member has ever had data of this cluster. Such a member must not start on an empty volume,
+    /// because it would forget the votes and log entries that it has acknowledged.</summary>
+    public bool HadData
+    {
+        get
+        {
+            bool hasBeenVoter = record.Phase is MemberPhase.Ready or MemberPhase.Leaving || HasFailed || IsMoving;
+            bool hasStarted = entry is { HasStarted: true };
+            bool hasFormedCluster = record.IsSeed && context.Observed.Record.ClusterId != 0;
+            return hasBeenVoter || hasStarted || hasFormedCluster;
+        }
+    }
 
     public bool HasNodeTimedOut => context.Now - pod?.NodeDownSince >= context.Desired.Times.NodeTimeout;
 
-    /// <summary>How long its present pod has failed to serve or to find a node.</summary>
+    /// <summary>How long the member's present pod has failed to serve or to find a node. The time is zero if the member
+    /// has no pod, or if the pod is not failing.</summary>
     public TimeSpan FailingFor => pod switch
     {
         { Problem: PodProblem.Unschedulable } => context.Now - pod.CreatedAt,
@@ -99,7 +110,7 @@ public sealed class MemberContext(
     public TimeSpan SilentFor(DateTimeOffset now)
     {
         DateTimeOffset since = record.SilentSince ?? now;
-        DateTimeOffset young = pod?.StartedAt ?? pod?.CreatedAt ?? since;
-        return now - (young > since ? young : since);
+        DateTimeOffset podStart = pod?.StartedAt ?? pod?.CreatedAt ?? since;
+        return now - (podStart > since ? podStart : since);
     }
 }

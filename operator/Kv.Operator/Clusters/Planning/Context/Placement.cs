@@ -22,14 +22,15 @@ internal sealed class Placement
         Place[] used = [.. voters.Select(member => member.Place!)];
         bool hasZones = used.All(place => place.Zone.Length > 0);
         Place[] usable = [.. (context.Observed.UsableNodes ?? []).Where(place => !hasZones || place.Zone.Length > 0)];
-        bool Suffice(Func<Place, string> domainOf) =>
+        bool HasEnoughDomains(Func<Place, string> domainOf) =>
             used.Concat(usable).DistinctBy(domainOf).Count() * _tolerated >= voters.Length;
         bool IsUsed(Place place) => used.Any(each => each.Node == place.Node);
 
-        _countsNodes = context.Desired.SpreadsOverNodes && Suffice(place => place.Node);
-        _countsZones = context.Desired.SpreadsOverZones && hasZones && Suffice(place => place.Zone);
+        _countsNodes = context.Desired.SpreadsOverNodes && HasEnoughDomains(place => place.Node);
+        _countsZones = context.Desired.SpreadsOverZones && hasZones && HasEnoughDomains(place => place.Zone);
 
-        // Within a zone, all nodes without a member are equivalent, so one of them represents the rest.
+        // Within a zone, all nodes without a member are equally good targets, so only one such node is kept for each
+        // zone.
         _targets =
         [
             .. usable.Where(place => !(context.Desired.NeedsOwnNodes && IsUsed(place)))
@@ -37,7 +38,8 @@ internal sealed class Placement
         ];
     }
 
-    /// <summary>The placement of the members that stay or are being moved; null unless all are on a node.</summary>
+    /// <summary>Returns the placement of the members that stay or are being moved. Returns null if any of those members
+    /// has no pod on a node.</summary>
     public static Placement? Of(PlanContext context)
     {
         MemberContext[] voters = [.. context.Ready, .. context.Members.Where(each => each.IsMoving && each.IsVoter)];
@@ -47,7 +49,8 @@ internal sealed class Placement
     /// <summary>The number of voters that the cluster can lose.</summary>
     public static int ToleratedOf(int voters) => voters - new Quorum(voters, voters).Size;
 
-    /// <summary>The member whose move helps most, preferably a new follower; null if no move helps.</summary>
+    /// <summary>Returns the member whose move reduces the crowding most, or null if no move reduces it. Among equally
+    /// good members, followers come before the leader, and newer members before older members.</summary>
     public MemberContext? BestToMove() => _voters
         .Where(CanImprove)
         .OrderBy(member => _targets.Min(target => CrowdingAfter(member, target)))
@@ -60,8 +63,9 @@ internal sealed class Placement
     public bool Improves(MemberContext member, Place target) =>
         CrowdingAfter(member, target).CompareTo(CrowdingAfter(member, member.Place!)) < 0;
 
-    /// <summary>The members' nodes and zones that are not among the best targets. Naming these instead of the targets
-    /// leaves the choice to the scheduler, and lets an autoscaler add a node.</summary>
+    /// <summary>Returns the nodes and zones that the member's replacement must avoid: those that hold voters and are
+    /// not among the best targets. Returns null if no move of the member helps. Naming the places to avoid, and not the
+    /// targets, leaves the choice to the scheduler, and lets an autoscaler add a node.</summary>
     public AvoidedPlaces? PlacesToAvoid(MemberContext member)
     {
         if (!CanImprove(member))
@@ -71,7 +75,8 @@ internal sealed class Placement
         Place[] used = [.. _voters.Select(voter => voter.Place!)];
         string[] zones = _countsZones ? [.. used.Select(ZoneOf).Except(best.Select(ZoneOf))] : [];
 
-        // A node in an avoided zone needs no name of its own, and some autoscalers ignore a pod that names nodes.
+        // A node in an avoided zone is not listed separately. The zone already excludes the node, and some autoscalers
+        // ignore a pod whose affinity names nodes.
         IEnumerable<string> nodes =
             used.Where(place => !zones.Contains(place.Zone)).Select(NodeOf).Except(best.Select(NodeOf));
         return new AvoidedPlaces(Join(nodes), Join(zones));
@@ -83,6 +88,7 @@ internal sealed class Placement
 
     private static string Join(IEnumerable<string> names) => string.Join(',', names.Order(StringComparer.Ordinal));
 
+    /// <summary>The numbers of surplus voters on nodes and in zones if the given member ran at the target.</summary>
     private (int Nodes, int Zones) CrowdingAfter(MemberContext moved, Place target)
     {
         int Surplus(Func<Place, string> domainOf) => _voters

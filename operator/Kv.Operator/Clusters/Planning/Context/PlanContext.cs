@@ -5,7 +5,8 @@ namespace Kv.Operator.Clusters.Planning.Context;
 /// <summary>The input of the planning rules: the desired and observed state, plus values derived from them.</summary>
 public sealed class PlanContext
 {
-    /// <summary>A member counts as caught up if it is at most this many entries behind the leader.</summary>
+    /// <summary>A member counts as caught up if its applied index is at most this many entries behind the highest Raft
+    /// index that any member reports.</summary>
     public const ulong LagMax = 1000;
 
     public PlanContext(DesiredCluster desired, ObservedCluster observed)
@@ -13,7 +14,7 @@ public sealed class PlanContext
         Desired = desired;
         Observed = observed;
         LeaderId = FindLeader(observed);
-        Members = [.. observed.Record.Members.Select(Join)];
+        Members = [.. observed.Record.Members.Select(ContextOf)];
         MemberEntry[] voters = [.. (observed.Members ?? []).Where(entry => !entry.IsLearner)];
         Quorum = new Quorum(voters.Length, voters.Count(IsHealthy));
     }
@@ -26,10 +27,12 @@ public sealed class PlanContext
 
     public IReadOnlyList<MemberContext> Members { get; }
 
-    /// <summary>Counts all voters, including those that the operator does not manage.</summary>
+    /// <summary>The numbers of voters and of healthy voters. They include voters that the operator does not manage,
+    /// such as the original members of an adopted etcd cluster.</summary>
     public Quorum Quorum { get; }
 
-    /// <summary>The leader according to the member with the highest term; 0 for none.</summary>
+    /// <summary>The leader's member ID, as reported by the member with the highest term among those that know a leader.
+    /// The ID is 0 if no member knows a leader.</summary>
     public ulong LeaderId { get; }
 
     public Rollout Rollout => new(this);
@@ -38,23 +41,28 @@ public sealed class PlanContext
 
     public IEnumerable<MemberContext> Voters => Members.Where(member => member.IsVoter);
 
+    /// <summary>The members in the phase Ready, which have joined and are meant to stay. Their pods need not be ready,
+    /// and the members need not be healthy.</summary>
     public IEnumerable<MemberContext> Ready => Members.Where(member => member.Record.Phase == MemberPhase.Ready);
 
-    /// <summary>The number of ready and joining members.</summary>
+    /// <summary>The number of members that are meant to stay, which are those in the phases Ready and
+    /// Joining.</summary>
     public int StayingCount =>
         Members.Count(member => member.Record.Phase is MemberPhase.Ready or MemberPhase.Joining);
 
     /// <summary>The member that is being added, if any.</summary>
     public MemberContext? Joiner => Members.FirstOrDefault(member => member.Record.Phase == MemberPhase.Joining);
 
-    /// <summary>Whether the members that have joined and are meant to stay reach spec.replicas.</summary>
+    /// <summary>Whether at least spec.replicas members are in the phase Ready, which means that they have joined and
+    /// are meant to stay.</summary>
     public bool IsComplete => Ready.Count() >= Desired.Replicas;
 
     /// <summary>Whether a member has failed, and its replacement does not vote yet.</summary>
     public bool IsReplacing =>
         !IsComplete && (Observed.Record.ReplacingSince is not null || Members.Any(member => member.HasFailed));
 
-    /// <summary>The leader's status; null unless it is healthy. Another member may be behind.</summary>
+    /// <summary>The status that the leader has reported, or null if no healthy managed member is the leader. Callers
+    /// use the leader's status because a follower's status may be out of date.</summary>
     public ObservedMemberStatus? LeaderAnswer =>
         Members.FirstOrDefault(member => member is { IsLeader: true, IsHealthy: true })?.Answer;
 
@@ -66,31 +74,39 @@ public sealed class PlanContext
     /// <summary>Members that the operator does not manage; empty if the member list is unavailable.</summary>
     public IEnumerable<MemberEntry> Others => (Observed.Members ?? []).Where(entry => !entry.IsOurs);
 
-    /// <summary>Whether the loss of quorum has lasted too long to be a passing one. Members that a restore has stopped
-    /// get as long to start again as those that wake.</summary>
-    public bool HasLostQuorum =>
-        !Quorum.Holds && Observed.Record.QuorumLostSince is { } since && Now - since >= Desired.Times.QuorumLostAfter &&
-        !(Observed.Record.LastRecovery is { } last && since >= last.StartedAt && since <= last.EndedAt &&
-            Now - last.EndedAt < Desired.Times.WakeDeadline);
+    /// <summary>Whether the quorum has been missing for too long to be a brief interruption. If the quorum went missing
+    /// during a recovery, which stops all members, the members get as long to start again as after a
+    /// hibernation.</summary>
+    public bool HasLostQuorum
+    {
+        get
+        {
+            if (Quorum.Holds || Observed.Record.QuorumLostSince is not { } lostSince)
+                return false;
+            return Now - lostSince >= Desired.Times.QuorumLostAfter && !IsStartingAfterRecovery(lostSince);
+        }
+    }
 
-    /// <summary>A running member whose volume is deleted, and would go with its pod.</summary>
+    /// <summary>A member that still runs although its volume is deleted or lost, or null if there is none. Such a
+    /// member must not be stopped, because its data would disappear with its pod.</summary>
     public MemberContext? OnDeletedVolume => Members.FirstOrDefault(member =>
         member is { HadData: true, HasData: false, Pod.IsTerminating: false, IsDown: false });
 
-    /// <summary>Fenced volumes keep their number when the status is lost.</summary>
+    /// <summary>The number that the next recovery gets. The numbers on the volumes that earlier recoveries have fenced
+    /// (taken out of use) count too, because those numbers survive a loss of the status.</summary>
     public int NextRecoveryNumber => 1 + Math.Max(
         Observed.Record.Recovery?.Number ?? Observed.Record.LastRecovery?.Number ?? 0,
         Observed.Volumes.Where(volume => volume.IsOurs).Max(volume => volume.FencedBy) ?? 0);
 
-    /// <summary>Whether a rolling update must wait for a window. It does not if it has begun, or if writes fail.
-    /// </summary>
+    /// <summary>Whether a rolling update must wait for the next rollout window. An update does not wait if it has
+    /// already begun, or if writes fail because a database or a member's memory is full.</summary>
     public bool IsRolloutDeferred => Desired.NextWindow is not null && Observed.Record.MembersBeforeRoll.Length == 0 &&
         !HasAlarm(AlarmKind.NoSpace) && !Observed.Answers.Any(answer => answer.IsMemoryFull);
 
     public TimeSpan Recheck => Desired.Times.Recheck;
 
-    /// <summary>Whether all responding voters report the same membership. If not, a change is still being applied.
-    /// </summary>
+    /// <summary>Whether all responding voters that know a leader report the same member list. If the lists differ, a
+    /// change of the membership is still being applied.</summary>
     public bool DoViewsAgree =>
         Observed.Answers.Where(answer => !answer.IsLearner && answer.LeaderId != 0 && !IsStuckAndReplaced(answer))
             .Select(answer => answer.MembersSeen).Distinct(StringComparer.Ordinal).Count() <= 1;
@@ -103,13 +119,16 @@ public sealed class PlanContext
 
     public bool HasAlarm(AlarmKind kind) => Observed.Alarms.Any(alarm => alarm.Kind == kind);
 
-    public bool IsHealthy(MemberEntry entry) =>
-        !entry.IsLearner && AnswerOf(entry) is { IsLearner: false, ServesReads: true } answer &&
-        answer.Id == entry.Id && IsOurs(answer) && LagOf(answer) <= LagMax &&
-        !HasAlarm(entry.Id, AlarmKind.Corrupt);
+    public bool IsHealthy(MemberEntry entry)
+    {
+        if (entry.IsLearner || AnswerOf(entry) is not { IsLearner: false, ServesReads: true } answer)
+            return false;
+        bool hasExpectedIdentity = answer.Id == entry.Id && IsFromThisCluster(answer);
+        return hasExpectedIdentity && LagOf(answer) <= LagMax && !HasAlarm(entry.Id, AlarmKind.Corrupt);
+    }
 
-    /// <summary>Whether the quorum lasts if this member stops. Another whose pod is terminating may still answer, but
-    /// does not count.</summary>
+    /// <summary>Whether the quorum checks allow stopping the given member. Other voters whose pods are terminating do
+    /// not count as healthy here, because they are about to stop even if they still answer.</summary>
     public bool AllowsStopOf(MemberContext member)
     {
         int ending = Voters.Count(other => other != member && other is { IsHealthy: true, Pod.IsTerminating: true });
@@ -121,10 +140,11 @@ public sealed class PlanContext
     /// </summary>
     public bool CanSpare(MemberContext member)
     {
-        int lasting = Members.Count(other =>
+        int ourSoundVoters = Members.Count(other =>
             other != member && other is { IsVoter: true, IsHealthy: true, HasData: true });
-        int foreign = (Observed.Members ?? []).Count(entry => !entry.IsOurs && IsHealthy(entry));
-        return Quorum.AllowsRemovalOf(member.IsHealthy) && new Quorum(Quorum.Voters - 1, lasting + foreign).Holds;
+        int otherHealthyVoters = (Observed.Members ?? []).Count(entry => !entry.IsOurs && IsHealthy(entry));
+        var remaining = new Quorum(Quorum.Voters - 1, ourSoundVoters + otherHealthyVoters);
+        return Quorum.AllowsRemovalOf(member.IsHealthy) && remaining.Holds;
     }
 
     /// <summary>How far the member's applied index is behind the highest Raft index of any member.</summary>
@@ -140,7 +160,7 @@ public sealed class PlanContext
             .SelectMany(entry => entry.OtherPeerUrls.Prepend(entry.PeerUrl)
                 .Select(url => $"{entry.Member.TrimStart('~')}={url}")));
 
-    /// <summary>The member IDs, in a canonical form for comparison.</summary>
+    /// <summary>The member IDs as one sorted string, so that two member lists can be compared.</summary>
     public string MembersNow() =>
         string.Join(' ', (Observed.Members ?? []).OrderBy(entry => entry.Id)
             .Select(entry => $"{entry.Id:x}{(entry.IsLearner ? "(learner)" : "")}"));
@@ -161,14 +181,26 @@ public sealed class PlanContext
 
     public ClusterAction.Wait Wait(string why) => new(why, Recheck);
 
-    /// <summary>A member that cannot catch up knows the leader, but reports no member list. Its removal must not wait
-    /// for one.</summary>
+    /// <summary>Whether the answer comes from a failed member that serves no reads and is being replaced. A member that
+    /// cannot catch up knows the leader, but reports no member list. Its removal must not wait until it agrees with the
+    /// other members about that list.</summary>
     private bool IsStuckAndReplaced(ObservedMemberStatus answer) => !answer.ServesReads &&
         Members.Any(member => member.Name == answer.Member && member is { HasFailed: true, Pod.ReadySince: null });
 
-    private bool IsOurs(ObservedMemberStatus answer) => !HasFormed || answer.ClusterId == Observed.Record.ClusterId;
+    /// <summary>Whether the quorum went missing during the last recovery, and the members still have time to start.
+    /// </summary>
+    private bool IsStartingAfterRecovery(DateTimeOffset quorumLostSince)
+    {
+        if (Observed.Record.LastRecovery is not { } recovery)
+            return false;
+        bool wasLostDuringRecovery = quorumLostSince >= recovery.StartedAt && quorumLostSince <= recovery.EndedAt;
+        return wasLostDuringRecovery && Now - recovery.EndedAt < Desired.Times.WakeDeadline;
+    }
 
-    private MemberContext Join(MemberRecord record) => new(
+    private bool IsFromThisCluster(ObservedMemberStatus answer) =>
+        !HasFormed || answer.ClusterId == Observed.Record.ClusterId;
+
+    private MemberContext ContextOf(MemberRecord record) => new(
         this,
         record,
         Observed.Pods.FirstOrDefault(pod => pod.Member == record.Name),

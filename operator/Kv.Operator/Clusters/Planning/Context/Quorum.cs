@@ -10,8 +10,9 @@ public readonly record struct Quorum(int Voters, int Healthy)
 
     public bool AreAllHealthy => Healthy == Voters;
 
-    /// <summary>Whether a voter may be stopped temporarily. With one or two voters a stop causes downtime but no data
-    /// loss. It is allowed if all are healthy, because such clusters could otherwise never be updated.</summary>
+    /// <summary>Whether one voter may be stopped temporarily. An unhealthy voter may always be stopped, and a healthy
+    /// voter if the others keep the quorum. With one or two voters, a stop causes downtime but no data loss. That stop
+    /// is allowed if all voters are healthy, because such clusters could otherwise never be updated.</summary>
     public bool AllowsStopOf(bool isHealthy) =>
         !isHealthy || Healthy - 1 >= Size || (Voters <= 2 && AreAllHealthy);
 

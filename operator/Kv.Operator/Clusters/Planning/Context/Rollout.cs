@@ -2,24 +2,28 @@ using Kv.Operator.Clusters.Model;
 
 namespace Kv.Operator.Clusters.Planning.Context;
 
-/// <summary>Decides which template a member's next pod gets: the one with which it last served, unless a rollout has
-/// given it the desired one and that has not failed.</summary>
+/// <summary>Decides which template (the settings of a pod, identified by a hash) a member's next pod gets. A member
+/// keeps the template with which it last served, unless a rollout has given it the desired template and that template
+/// has not failed.</summary>
 public sealed class Rollout(PlanContext context)
 {
     private const int BackoffStepsMax = 4;
 
-    /// <summary>The failure that holds the rollout of the desired template; null if there is none.</summary>
+    /// <summary>The recorded failure that stops the rollout of the desired template. It is null if the template has not
+    /// failed, or if another attempt is in progress.</summary>
     public FailedRollout? Failure =>
         context.Observed.Record.FailedRollout is { At: not null } failed && failed.Template == Desired ? failed : null;
 
-    /// <summary>What keeps the desired template from all members, although none has failed with it.</summary>
+    /// <summary>The problem that keeps the desired template from the members before any member has failed with it: the
+    /// new quota is too small, or a trial of the new pod was refused. It is null if there is no such problem.</summary>
     public ClusterAction.Blocked? Hold => TooSmallQuota ?? Refusal;
 
-    /// <summary>Whether the members keep their settings until something changes.</summary>
+    /// <summary>Whether the rollout has failed or is held back, so that the members keep their present
+    /// settings.</summary>
     public bool IsStopped => Failure is not null || Hold is not null;
 
-    /// <summary>Whether the rolling update may restart the next member. A refused pod is tried again now and then.
-    /// </summary>
+    /// <summary>Whether the rolling update may restart the next member. After the API server has refused a trial of the
+    /// new pod, the update pauses for a while and then tries again.</summary>
     public bool MayRestart
     {
         get
@@ -30,7 +34,8 @@ public sealed class Rollout(PlanContext context)
         }
     }
 
-    /// <summary>The quota that all members are getting, or the smallest one that they are left with.</summary>
+    /// <summary>The database quota to plan with. It is the desired quota, unless the rollout has stopped. In that case
+    /// it is the smallest quota among the templates with which the members last served.</summary>
     public long QuotaBytes => (IsStopped ? Served.Min(each => (long?)each.QuotaBytes) : null) ??
         context.Desired.QuotaBytes;
 
@@ -41,24 +46,42 @@ public sealed class Rollout(PlanContext context)
     /// <summary>The newest template with which a member has served; null if none is known.</summary>
     public PodTemplate? Proven => Served.LastOrDefault(each => !each.IsTooOld);
 
-    /// <summary>Whether the member that failed has been removed. The fault may have been its own, so the check alone
-    /// decides. That uncertainty is not worth an outage if the member's old settings have worked since.</summary>
+    /// <summary>Whether the member on which the rollout failed has been removed. The problem may have been that
+    /// member's own, so the rollout is tried again as soon as a Job has checked the new settings. In a cluster of one
+    /// or two members, such an attempt causes an outage. There the result is false if the member had recovered with its
+    /// old settings, and the new settings have not proved to work since.</summary>
     public bool IsMemberGone => Failure is { Member: [_, ..] name } && context.Observed.Record.Find(name) is null &&
         (context.Desired.Replicas > 2 || !Failure.IsConfirmed || Proven?.Hash == Desired);
 
-    /// <summary>The delay grows with each attempt, unless there is no quorum to lose.</summary>
-    public DateTimeOffset? RetryAt =>
-        IsMemberGone ? context.Now : Failure?.At + (context.Desired.Times.BetweenRollouts *
-        Math.Pow(4, context.Quorum.Holds ? Math.Clamp((Failure?.Attempts ?? 0) - 1, 0, BackoffStepsMax) : 0));
+    /// <summary>When the failed rollout may be tried again, or null if it has not failed. The delay grows fourfold with
+    /// each attempt, up to a limit. It does not grow while the cluster has no quorum, because an attempt then has no
+    /// quorum to endanger.</summary>
+    public DateTimeOffset? RetryAt
+    {
+        get
+        {
+            if (IsMemberGone)
+                return context.Now;
+            if (Failure is not { } failure)
+                return null;
+            int backoffSteps = context.Quorum.Holds ? Math.Clamp(failure.Attempts - 1, 0, BackoffStepsMax) : 0;
+            return failure.At + (context.Desired.Times.BetweenRollouts * Math.Pow(4, backoffSteps));
+        }
+    }
 
-    /// <summary>Whether a member that is down may be given the desired template.</summary>
+    /// <summary>Whether a member may be given the desired template. That is so if the template has not failed, or if
+    /// its retry is due and no longer waits for the Job that checks the settings.</summary>
     public bool MayTry => Failure is null || (context.Now >= RetryAt && !context.Observed.AwaitsCheck);
 
-    /// <summary>Whether another attempt would be an outage, with nothing to show that it can succeed.</summary>
+    /// <summary>Whether only a person may retry the failed rollout. With one or two voters, each attempt causes an
+    /// outage, and the Job that checks the settings cannot detect this failure, so nothing shows that an attempt would
+    /// succeed.</summary>
     public bool NeedsPerson => Failure is { ShowsInCheck: false } && context.Quorum.Voters <= 2 && !IsMemberGone;
 
-    /// <summary>Whether the next new member tries the desired template. The member on which it failed may have been
-    /// tied to other nodes by its volume. That is now deleted, and the member serves until it is replaced.</summary>
+    /// <summary>Whether the next new member gets the desired template although that template has failed. The template
+    /// changes where pods may run, and the member on which it failed may have been tied to other nodes by its volume.
+    /// The result is true once that volume is being deleted, while the member still serves until it is
+    /// replaced.</summary>
     public bool TriesNewVolume => context.Members.Any(member => member.Name == Failure?.Member &&
         member is { IsHealthy: true, Volume.IsTerminating: true } && WayBackOf(member) is { HasOtherPlacement: true });
 
@@ -80,22 +103,26 @@ public sealed class Rollout(PlanContext context)
                 $"The rollout waits, because a trial of the new pod of {refused.Restart.Member} fails. {refused.Error}")
             : null;
 
-    /// <summary>The template for the next pod of this name; null for the desired one.</summary>
+    /// <summary>Returns the template for the next pod of the named member. Null means that the pod gets the desired
+    /// template.</summary>
     public PodTemplate? NextFor(string name)
     {
         if (context.Members.FirstOrDefault(each => each.Name == name) is { } member)
             return member.Record.RolledTo == Desired && Failure is null ? null : WayBackOf(member);
 
-        // The first member of a restored cluster. The spec may have been changed to give it a place.
+        // A name that is not in the record belongs to the first member of a restored cluster. That member gets the
+        // desired template unless the rollout is stopped or deferred, because the user may have changed the spec so
+        // that the pod can be scheduled.
         return IsStopped || context.IsRolloutDeferred ? Proven : null;
     }
 
-    /// <summary>The hash that the next pod of this name gets.</summary>
+    /// <summary>Returns the template hash that the next pod of the named member gets.</summary>
     public string HashFor(string name) => NextFor(name)?.BuildsAs ?? Desired;
 
-    /// <summary>The template with which the member last served; null if that is the desired one, or unknown. It gets
-    /// the newest proven one instead if it is new, or if its own would admit what another member already refuses.
-    /// </summary>
+    /// <summary>Returns the template to which the member falls back if the desired template fails. That is normally the
+    /// template with which the member last served. It is <see cref="Proven"/> instead if the member is new, or if its
+    /// own template is too old or would admit access that another member already refuses. Returns null if no such
+    /// template is known, or if it builds the same pod as the desired template.</summary>
     public PodTemplate? WayBackOf(MemberContext member)
     {
         PodTemplate? proven = Proven;
@@ -104,13 +131,15 @@ public sealed class Rollout(PlanContext context)
         return back?.BuildsAs == Desired ? null : back;
     }
 
-    /// <summary>Members that fail together count as one attempt.</summary>
+    /// <summary>Returns the record of a rollout that has failed on the given member. If a failure is already recorded,
+    /// that record is returned, so that members that fail together count as one attempt.</summary>
     public FailedRollout Fail(MemberContext member, string error) => Failure ?? new(Desired, member.Name, error)
     {
         At = context.Now,
         Attempts = 1 + (context.Observed.Record.FailedRollout?.Attempts ?? 0),
 
-        // Before a repeated attempt, the check has had its chance.
+        // The Job that checks the settings can detect a missing image. But a repeated attempt has already passed that
+        // check, so its failure counts as a failure that the check cannot detect.
         ShowsInCheck = member.Pod?.Problem == PodProblem.ImageMissing && context.Observed.Record.FailedRollout is null,
     };
 }
