@@ -10,24 +10,27 @@ public static class AdoptionRules
 {
     private const int LeaderMovesMax = 3;
 
-    /// <summary>Runs before the rule that waits for quorum, so that an unreachable etcd cluster is reported as the
-    /// cause.</summary>
+    /// <summary>Reports a problem with the etcd cluster that is being adopted, while there is no quorum. Returns null
+    /// in any other case. This rule runs before the rule that waits for a quorum, so that an unreachable etcd cluster
+    /// is reported as the cause.</summary>
     public static ClusterAction? ReportSource(PlanContext context) =>
         context is { IsAdopting: true, HasFormed: true, Quorum.Holds: false } ? ProblemOf(context) : null;
 
-    /// <summary>Waits until the adopted cluster is healthy. Runs after repair and before any scaling.</summary>
+    /// <summary>Blocks the plan while the etcd cluster that is being adopted has a problem, and returns null otherwise.
+    /// This rule runs after repairs and before any scaling.</summary>
     public static ClusterAction? AwaitSource(PlanContext context)
     {
         if (!context.IsAdopting || !context.HasFormed)
             return null;
 
-        // Original members that are about to be removed need not respond.
-        bool isLeaving = IsComplete(context) && context.Desired.IsAdoptionFinal;
-        bool isWrong = context.Observed.Source?.BlockReason
+        // The original etcd members need not respond once they are about to be removed. A wrong or unsupported etcd
+        // cluster blocks the plan even then.
+        bool areOriginalsLeaving = IsComplete(context) && context.Desired.IsAdoptionFinal;
+        bool isWrongCluster = context.Observed.Source?.BlockReason
             is BlockReason.EtcdIsAnother or BlockReason.EtcdUnsupported or BlockReason.EtcdMismatch;
-        if (isWrong || !isLeaving)
-            return ProblemOf(context) ?? SilentOther(context, isLeaving);
-        return null;
+        if (areOriginalsLeaving)
+            return isWrongCluster ? ProblemOf(context) : null;
+        return ProblemOf(context) ?? ReportUnhealthyOriginal(context);
     }
 
     /// <summary>Moves leadership to a managed member, then removes the original members one at a time, unhealthy ones
@@ -55,14 +58,20 @@ public static class AdoptionRules
         return (ClusterAction?)MoveLeader(context, others) ?? Remove(context, next);
     }
 
-    /// <summary>Records the etcd cluster's ID instead of bootstrapping a new cluster.</summary>
-    internal static ClusterAction Begin(PlanContext context) =>
-        (ClusterAction?)ProblemOf(context) ?? (context.Observed.Source is { ClusterId: not 0 } source
-            ? new ClusterAction.RecordClusterId(
-                source.ClusterId, "The etcd cluster is reachable. Starting to adopt it.")
-            : context.Wait("the etcd cluster to respond"));
+    /// <summary>Begins an adoption by recording the ID of the running etcd cluster, instead of bootstrapping a new
+    /// cluster. Until that cluster answers without a problem, the result is a wait or the problem.</summary>
+    internal static ClusterAction Begin(PlanContext context)
+    {
+        if (ProblemOf(context) is { } problem)
+            return problem;
+        if (context.Observed.Source is not { ClusterId: not 0 } source)
+            return context.Wait("the etcd cluster to respond");
+        return new ClusterAction.RecordClusterId(
+            source.ClusterId, "The etcd cluster is reachable. Starting to adopt it.");
+    }
 
-    /// <summary>Whether all of the operator's members are voters.</summary>
+    /// <summary>Whether exactly spec.replicas of the operator's members have joined, and no other member is
+    /// joining.</summary>
     private static bool IsComplete(PlanContext context) =>
         context.StayingCount == context.Desired.Replicas && context.Ready.Count() == context.Desired.Replicas;
 
@@ -71,9 +80,8 @@ public static class AdoptionRules
             ? new ClusterAction.Blocked(reason, problem)
             : null;
 
-    private static ClusterAction.Blocked? SilentOther(PlanContext context, bool isLeaving) =>
-        !isLeaving
-            && context.Others.FirstOrDefault(entry => !entry.IsLearner && !context.IsHealthy(entry)) is { } silent
+    private static ClusterAction.Blocked? ReportUnhealthyOriginal(PlanContext context) =>
+        context.Others.FirstOrDefault(entry => !entry.IsLearner && !context.IsHealthy(entry)) is { } silent
             ? new ClusterAction.Blocked(
                 BlockReason.EtcdUnreachable,
                 $"The etcd member {silent.PublishedName} ({silent.Member.TrimStart('~')}) is unhealthy, or the " +
@@ -81,8 +89,9 @@ public static class AdoptionRules
                 "spec.bootstrap.fromEtcd.endpoints.")
             : null;
 
-    /// <summary>Transfers leadership first, because removing the leader would stall the cluster until an election.
-    /// </summary>
+    /// <summary>Transfers the leadership from an original etcd member to one of the operator's members, because
+    /// removing the leader would stall the cluster until an election. Returns null if no original member leads, or if
+    /// the transfer has failed too often.</summary>
     private static ClusterAction.MoveLeader? MoveLeader(PlanContext context, MemberEntry[] others)
     {
         MemberEntry? leader = others.FirstOrDefault(entry => entry.Id == context.LeaderId);

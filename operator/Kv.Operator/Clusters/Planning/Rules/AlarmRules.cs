@@ -9,10 +9,13 @@ public static class AlarmRules
     /// <summary>A database below this fraction of its quota counts as having free space again.</summary>
     private const double RoomFrom = 0.9;
 
-    /// <summary>The member ID of an alarm if no majority shows who is wrong.</summary>
+    /// <summary>The member ID that a CORRUPT alarm carries if the members' data differs, but no majority shows which
+    /// member is wrong.</summary>
     private const ulong UnknownMember = 0;
 
-    /// <summary>Replaces a corrupt member immediately, because any of its responses may be wrong.</summary>
+    /// <summary>Starts to replace a member with a CORRUPT alarm at once, because any response of that member may be
+    /// wrong. The alarm is disarmed after the member has been removed. Returns null if no alarm needs an
+    /// action.</summary>
     public static ClusterAction? ReplaceCorrupt(PlanContext context)
     {
         if (context.HasAlarm(UnknownMember, AlarmKind.Corrupt))
@@ -24,8 +27,10 @@ public static class AlarmRules
                 return new ClusterAction.Disarm(alarm.MemberId, alarm.Kind, "The corrupt member has been removed.");
 
             MemberContext? member = context.Members.FirstOrDefault(member => member.Entry == entry);
+
+            // Skip a member that the operator does not manage, or that is already being replaced.
             if (member is null || member.Record.Phase == MemberPhase.Replacing)
-                continue; // unmanaged, or already being replaced
+                continue;
 
             return context.Quorum.AllowsRemovalOf(isHealthy: false)
                 ? new ClusterAction.EnterPhase(
@@ -40,19 +45,25 @@ public static class AlarmRules
         return null;
     }
 
-    /// <summary>Compacts, defragments one member at a time (leader last), and disarms the alarm once all have free
-    /// space. If that is not enough, later rules still run, so that a larger quota or volume can be applied.</summary>
+    /// <summary>Handles a NOSPACE alarm. The rule compacts, defragments one member at a time (the leader last), and
+    /// disarms the alarm once all members have free space. If that frees too little, the rule returns null, so that
+    /// later rules can apply a larger quota or volume.</summary>
     public static ClusterAction? ReclaimSpace(PlanContext context)
     {
         if (!context.HasAlarm(AlarmKind.NoSpace))
             return null;
-        if (context.IsAdopting && context.Others.Any())
-            return null; // the original owner may still need the history
 
-        bool isRoomy = HaveAllRoom(context);
-        if (isRoomy && !context.Rollout.IsStopped && context.Ready.Any(member => member.IsOutdated))
-            return null; // some members may not run with the new quota yet
-        if (isRoomy)
+        // The operator does not compact while original etcd members remain, because the owner of the adopted cluster
+        // may still need the history of the keys.
+        if (context.IsAdopting && context.Others.Any())
+            return null;
+
+        bool allHaveRoom = HaveAllRoom(context);
+
+        // The alarm stays until the rolling update is done, because some members may not run with the new quota yet.
+        if (allHaveRoom && !context.Rollout.IsStopped && context.Ready.Any(member => member.IsOutdated))
+            return null;
+        if (allHaveRoom)
         {
             ObservedAlarm alarm = context.Observed.Alarms.First(alarm => alarm.Kind == AlarmKind.NoSpace);
             return new ClusterAction.Disarm(alarm.MemberId, alarm.Kind, "All databases are below the quota again.");
@@ -62,17 +73,22 @@ public static class AlarmRules
         if (compacted is null || context.Now - compacted >= context.Desired.Times.BetweenSpaceRecoveries)
             return Compact(context);
 
-        // A large database takes several calls. Members that have room must not use up the time until the next round.
+        // Choose the next member that has not been defragmented since the last compaction. Members without free space
+        // go first: a large database takes several calls, and members that already have room must not use up the time
+        // until the next compaction.
         MemberContext? next = context.Voters
             .Where(member => member.IsHealthy && !(member.Record.DefragmentedAt >= compacted))
             .Where(member => IsWorthDefragmenting(context, member))
             .OrderBy(member => HasRoom(context, member.Answer!))
             .ThenBy(member => member.IsLeader).ThenBy(member => member.Record.Serial)
             .FirstOrDefault();
-        if (next is not null && context.AllowsStopOf(next)) // it cannot serve while defragmenting
+
+        // A member cannot serve while it defragments, so the quorum checks must allow stopping the member.
+        if (next is not null && context.AllowsStopOf(next))
             return new ClusterAction.Defragment(next.Name, "The database has reached its quota.");
 
-        // Deleted and overwritten keys take up space until the next compaction.
+        // Compact again soon if keys have changed, because deleted and overwritten keys take up space until the next
+        // compaction.
         return HasNewHistory(context) && context.Now - compacted >= context.Desired.Times.AfterDeletions
             ? Compact(context)
             : null;
@@ -88,16 +104,26 @@ public static class AlarmRules
     {
         if (!context.HasAlarm(AlarmKind.NoSpace))
             return ReportFullMemory(context);
-        string text = context.IsAdopting && context.Others.Any()
-            ? "The original etcd members are still in the cluster, so the operator does not free space. " +
-                "Compact, defragment and disarm the alarm with etcdctl."
-            : context.Observed.CompactionFailure is { } failure
-                ? $"Compaction failed and will be retried: {failure.Why}"
-                : Advice(context);
-        return new ClusterAction.Blocked(BlockReason.StoreFull, "The database has reached its quota. " + text);
+        return new ClusterAction.Blocked(
+            BlockReason.StoreFull, "The database has reached its quota. " + ExplainFullDatabase(context));
     }
 
-    /// <summary>Any member may have the last good copy, so none is removed, and the alarm stays.</summary>
+    private static string ExplainFullDatabase(PlanContext context)
+    {
+        if (context.IsAdopting && context.Others.Any())
+        {
+            return "The original etcd members are still in the cluster, so the operator does not free space. " +
+                "Compact, defragment and disarm the alarm with etcdctl.";
+        }
+
+        return context.Observed.CompactionFailure is { } failure
+            ? $"Compaction failed and will be retried: {failure.Why}"
+            : Advice(context);
+    }
+
+    /// <summary>Handles a CORRUPT alarm for which no majority shows which member is wrong. Any member may have the last
+    /// good copy, so the operator removes no member, keeps the alarm, and asks a person to decide. A member that the
+    /// person has removed is then replaced.</summary>
     private static ClusterAction AwaitPerson(PlanContext context)
     {
         if (context.Ready.FirstOrDefault(member => member.Entry is null) is { } removed)
@@ -162,11 +188,16 @@ public static class AlarmRules
     private static bool HasNewHistory(PlanContext context) =>
         RevisionOf(context) > context.Observed.Record.CompactedRevision;
 
-    /// <summary>Expiring leases delete keys all the time. Each defragmentation rewrites the whole file, so it is
-    /// repeated early only if it would make enough room.</summary>
-    private static bool IsWorthDefragmenting(PlanContext context, MemberContext member) =>
-        member.Answer!.StoreInUseBytes < context.Rollout.QuotaBytes * RoomFrom ||
-        !(context.Now - member.Record.DefragmentedAt < context.Desired.Times.BetweenSpaceRecoveries);
+    /// <summary>Whether the member should be defragmented after a NOSPACE alarm. Expiring leases delete keys all the
+    /// time, so there is always some space to gain. But each defragmentation rewrites the whole file, so a recent
+    /// defragmentation is repeated only if that would make enough room.</summary>
+    private static bool IsWorthDefragmenting(PlanContext context, MemberContext member)
+    {
+        bool wouldMakeRoom = member.Answer!.StoreInUseBytes < context.Rollout.QuotaBytes * RoomFrom;
+        bool wasJustDefragmented =
+            context.Now - member.Record.DefragmentedAt < context.Desired.Times.BetweenSpaceRecoveries;
+        return wouldMakeRoom || !wasJustDefragmented;
+    }
 
     private static bool HaveAllRoom(PlanContext context) =>
         context.Observed.Members!.All(entry => context.AnswerOf(entry) is { } answer && HasRoom(context, answer));

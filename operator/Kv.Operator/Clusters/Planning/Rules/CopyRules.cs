@@ -22,29 +22,32 @@ namespace Kv.Operator.Clusters.Planning.Rules;
 /// acknowledged writes.</remarks>
 internal static class CopyRules
 {
-    /// <summary>Stops or adopts the pods that a backup tool has restored, and completes the choice of a copy.</summary>
+    /// <summary>Stops or adopts the pods that a backup tool has restored, discards a status that describes the original
+    /// cluster, and cleans up after one copied volume has been chosen. Returns null if none of that is
+    /// needed.</summary>
     public static ClusterAction? Prepare(PlanContext context) =>
         StopPodsOnCopies(context) ?? AwaitRestore(context) ?? ForgetOriginal(context) ?? RetainOtherCopies(context) ??
         EndInspections(context) ?? AdoptPod(context);
 
-    /// <summary>Inspects the volumes, then takes the most recent one.</summary>
-    /// <param name="volumes">The usable volumes of one cluster. At least one was not written here, or may not be.
-    /// </param>
+    /// <summary>Inspects each volume with a pod, and then chooses the volume with the most recent log as the start of a
+    /// new cluster. If the inspections show that the data was written by this very cluster, the volumes are resumed
+    /// instead.</summary>
+    /// <param name="volumes">The usable volumes of one cluster. At least one of them is a copy, or may be a
+    /// copy.</param>
     public static ClusterAction Choose(PlanContext context, ObservedVolume[] volumes)
     {
-        if (volumes.Select(volume => StartInspection(context, volume))
-            .FirstOrDefault(each => each is not null) is { } go)
-        {
-            return go;
-        }
+        ClusterAction? inspectionStep = volumes.Select(volume => StartInspection(context, volume))
+            .FirstOrDefault(action => action is not null);
+        if (inspectionStep is not null)
+            return inspectionStep;
 
-        bool mayBeHere = volumes.All(volume => volume.Origin != VolumeOrigin.Copy);
+        bool mayBeOwnData = volumes.All(volume => volume.Origin != VolumeOrigin.Copy);
         var found = new List<(ObservedVolume Volume, VolumeContents Contents)>();
         foreach (ObservedVolume volume in volumes)
         {
             ObservedPod pod = PodOf(context, volume)!;
             if (pod.Inspection!.Failure is { } failure)
-                return ReportFailure(context, volume, failure, mayBeHere);
+                return ReportFailure(context, volume, failure, mayBeOwnData);
             if (pod.Inspection.Contents is not { } contents)
             {
                 string problem = pod.ProblemText.Length > 0
@@ -57,7 +60,7 @@ internal static class CopyRules
         }
 
         var usable = found.Where(each => each.Contents.Problem is null).ToList();
-        if (usable.Count > 0 && mayBeHere && usable.All(each => each.Contents.HasOwnAddress))
+        if (usable.Count > 0 && mayBeOwnData && usable.All(each => each.Contents.HasOwnAddress))
             return new ClusterAction.ResumeVolume(volumes[0].Member, volumes[0].Uid, "Its data was written here.");
         if (FindProblem(context, found) is { } problemOfCopies)
             return new ClusterAction.Blocked(BlockReason.ResumeUncertain, problemOfCopies);
@@ -74,6 +77,8 @@ internal static class CopyRules
         };
     }
 
+    /// <summary>Returns a message that says why no copy can be chosen safely, or null if the most recent copy may be
+    /// used.</summary>
     private static string? FindProblem(
         PlanContext context, List<(ObservedVolume Volume, VolumeContents Contents)> found)
     {
@@ -97,23 +102,24 @@ internal static class CopyRules
         int voters = usable.MaxBy(each => (each.Term, each.Index))!.Voters;
         bool wasChosen = found is [{ Volume.CopyOf: not 0 }];
         int restored = usable.Count(each => !each.IsLearner);
-        return new Quorum(voters, restored).Holds || wasChosen || IsChosen(context)
+        return new Quorum(voters, restored).Holds || wasChosen || HasUserChosen(context)
             ? null
             : $"Only {restored} of {voters} members' volumes were restored with usable data, so the latest " +
                 $"writes may be missing.{problems} Restore more of them, or set {ResumeRules.Field} to Copy to " +
                 "start from the most recent one.";
     }
 
-    private static bool IsChosen(PlanContext context) => context.Desired.ResumeFrom != 0 || context.Desired.TakesCopies;
+    private static bool HasUserChosen(PlanContext context) =>
+        context.Desired.ResumeFrom != 0 || context.Desired.TakesCopies;
 
     /// <summary>Reports a failed inspection. An image without <c>data inspect</c> can still resume the volumes, if the
     /// user confirms with resumeFrom that they belong to this cluster.</summary>
     private static ClusterAction ReportFailure(
-        PlanContext context, ObservedVolume volume, string failure, bool mayBeHere)
+        PlanContext context, ObservedVolume volume, string failure, bool mayBeOwnData)
     {
-        if (mayBeHere && context.Desired.ResumeFrom != 0)
+        if (mayBeOwnData && context.Desired.ResumeFrom != 0)
             return new ClusterAction.ResumeVolume(volume.Member, volume.Uid, $"{ResumeRules.Field} names its cluster.");
-        string choice = mayBeHere
+        string choice = mayBeOwnData
             ? $" If the volumes were written under this name and namespace, you can instead set {ResumeRules.Field} " +
                 $"to \"{volume.MarkedFor:x}\"."
             : "";
@@ -124,6 +130,8 @@ internal static class CopyRules
             $"go on without it.{choice}");
     }
 
+    /// <summary>Creates the pod that inspects the volume, after deleting any other pod of that name. Returns null if
+    /// the right inspection pod exists already.</summary>
     private static ClusterAction? StartInspection(PlanContext context, ObservedVolume volume)
     {
         if (PodOf(context, volume) is not { } pod)
@@ -136,27 +144,36 @@ internal static class CopyRules
         return isCurrent ? null : Stop(context, pod, "Its volume must be inspected first.");
     }
 
-    /// <summary>Velero's file system backup fills a volume through its restored pod, so that pod must stay.</summary>
-    private static ClusterAction.Wait? AwaitRestore(PlanContext context) =>
-        context.Observed.Pods.FirstOrDefault(
-            pod => pod is { IsBeingRestored: true, IsTerminating: false }) is { } pod &&
-        !context.Quorum.Holds && !context.Members.Any(member => member.HasData)
-            ? context.Wait(
-                $"the backup tool to restore the volume of {pod.Member} (if that has failed, delete the pod and its " +
-                "claim)")
-            : null;
+    /// <summary>Waits while a backup tool is still filling a volume, unless the cluster already has a quorum or data.
+    /// Velero's file system backup fills a volume through its restored pod, so the operator must not delete that pod
+    /// yet. Returns null if there is nothing to wait for.</summary>
+    private static ClusterAction.Wait? AwaitRestore(PlanContext context)
+    {
+        ObservedPod? pod =
+            context.Observed.Pods.FirstOrDefault(each => each is { IsBeingRestored: true, IsTerminating: false });
+        if (pod is null || context.Quorum.Holds || context.Members.Any(member => member.HasData))
+            return null;
+        return context.Wait(
+            $"the backup tool to restore the volume of {pod.Member} (if that has failed, delete the pod and its " +
+            "claim)");
+    }
 
-    private static ClusterAction.DeletePod? StopPodsOnCopies(PlanContext context) => context.Observed.Volumes
-        .Where(volume => volume.Origin == VolumeOrigin.Copy)
-        .Select(volume => PodOf(context, volume))
-        .FirstOrDefault(pod => pod is { IsTerminating: false, IsBeingRestored: false, Inspection: null } and
-            ({ IsOurs: true } or { IsLeftOver: true })) is { } running
-        ? new ClusterAction.DeletePod(
-            running.Member, running.Uid, running.Version, "Its volume is a copy with the identity of another member.")
-        : null;
+    private static ClusterAction.DeletePod? StopPodsOnCopies(PlanContext context)
+    {
+        ObservedPod? running = context.Observed.Volumes
+            .Where(volume => volume.Origin == VolumeOrigin.Copy)
+            .Select(volume => PodOf(context, volume))
+            .FirstOrDefault(pod => pod is { IsTerminating: false, IsBeingRestored: false, Inspection: null } and
+                ({ IsOurs: true } or { IsLeftOver: true }));
+        if (running is null)
+            return null;
+        return new ClusterAction.DeletePod(
+            running.Member, running.Uid, running.Version, "Its volume is a copy with the identity of another member.");
+    }
 
-    /// <summary>Discards a status that describes the original cluster: one that a backup tool restored, or one whose
-    /// volumes were all lost or replaced by restored ones.</summary>
+    /// <summary>Discards a status that describes the original cluster and not these volumes. That is the case if a
+    /// backup tool has restored the status, or if all volumes in the status were lost or replaced by restored copies.
+    /// Returns null if the status still fits.</summary>
     private static ClusterAction? ForgetOriginal(PlanContext context)
     {
         bool IsRestored(MemberContext member) =>
@@ -170,7 +187,8 @@ internal static class CopyRules
         if (!isReplaced)
             return null;
 
-        // Fence lost claims first, because the original's cluster ID would be read back from them into the status.
+        // Lost claims are fenced (taken out of use) before the status is discarded. Otherwise the original cluster's ID
+        // would be read back from those claims into the new status.
         const string Why = "All volumes in the status were lost or replaced by restored ones.";
         return context.Observed.Volumes.FirstOrDefault(volume =>
             volume is { IsOurs: true, IsRetained: false, IsLost: true, IsTerminating: false }) is { } lost
@@ -200,13 +218,16 @@ internal static class CopyRules
             .Where(pod => pod.Inspection is not null && !VacancyRules.Reserves(context, pod))
             .OrderBy(pod => pod.IsTerminating).FirstOrDefault();
 
-        // A pod on a dead node never ends, and must not keep a cluster that has formed from being maintained.
+        // A terminating inspection pod is not waited for once the cluster has formed, because a pod on a dead node
+        // never ends, and would keep the cluster from being maintained.
         return isDecided && pod is not null && !(pod.IsTerminating && context.HasFormed)
             ? Stop(context, pod, "The inspection is over.")
             : null;
     }
 
-    /// <summary>A restored pod on its member's own volume keeps serving until a rolling restart replaces it.</summary>
+    /// <summary>Handles a member's pod that a backup tool has restored, or that an earlier KvCluster of this name has
+    /// left. If the member's volume has this cluster's data, the pod is adopted, and keeps serving until a rolling
+    /// restart replaces it. Otherwise the pod is deleted. Returns null if there is no such pod.</summary>
     private static ClusterAction? AdoptPod(PlanContext context)
     {
         if (context.Members.FirstOrDefault(member => member.Pod is { IsLeftOver: true }) is not { Pod: { } pod } member)

@@ -12,7 +12,9 @@ public static class HibernationRules
 {
     private static readonly TimeSpan Recheck = TimeSpan.FromSeconds(2);
 
-    /// <summary>Until the snapshot is verified, the other rules go on maintaining the cluster.</summary>
+    /// <summary>Takes the next step toward hibernation: takes the last snapshot, or stops a member. Returns null
+    /// instead of waiting for the snapshot, so that the other rules go on maintaining the cluster until the snapshot is
+    /// verified.</summary>
     public static ClusterAction? Hibernate(PlanContext context) => context switch
     {
         { Desired.IsHibernated: false } or { Observed.Record.Hibernation.Step: Asleep } => null,
@@ -39,24 +41,38 @@ public static class HibernationRules
             return null;
         if (record.Step is Stopping or Asleep)
             return Enter(Waking, record.Snapshot, "Waking the cluster.");
-        return record.Step == TakingSnapshot
-            ? null
-            : ReattachRules.DeleteFailedPod(context) ?? ReattachRules.Reattach(context) ??
-                context.Wait("a quorum of members to start" +
-                    context.Members.Select(member => member.ProblemSuffix).FirstOrDefault(text => text.Length > 0));
+        if (record.Step == TakingSnapshot)
+            return null;
+        if ((ReattachRules.DeleteFailedPod(context) ?? ReattachRules.Reattach(context)) is { } podStep)
+            return podStep;
+
+        string? problem =
+            context.Members.Select(member => member.ProblemSuffix).FirstOrDefault(text => text.Length > 0);
+        return context.Wait("a quorum of members to start" + problem);
     }
 
-    /// <summary>Whether the hibernation record can be discarded. If the cluster does not wake in time, the record is
-    /// discarded too, so that the cluster is treated as having lost its quorum.</summary>
+    /// <summary>Whether the hibernation record can be discarded, because the request was withdrawn before the members
+    /// stopped, or because the waking has ended. The waking also ends if most members have damaged files, or if the
+    /// cluster does not wake in time. The cluster is then treated as having lost its quorum.</summary>
     internal static bool IsOver(PlanContext context) => context.Observed.Record.Hibernation switch
     {
         { Step: TakingSnapshot } => !context.Desired.IsHibernated,
-        { Step: Waking } waking => context.Quorum.Holds || context.Desired.IsHibernated ||
-            2 * context.Members.Count(member => member.Pod is { HasDamagedFiles: true }) > context.Members.Count ||
-            (context.Now - waking.Since >= context.Desired.Times.WakeDeadline &&
-                !context.Members.Any(member => member.Pod is { IsAdvancing: true, Crashes: 0 })),
+        { Step: Waking } waking => HasWakingEnded(context, waking),
         _ => false,
     };
+
+    private static bool HasWakingEnded(PlanContext context, HibernationRecord waking)
+    {
+        if (context.Quorum.Holds || context.Desired.IsHibernated)
+            return true;
+
+        int damaged = context.Members.Count(member => member.Pod is { HasDamagedFiles: true });
+        if (2 * damaged > context.Members.Count)
+            return true;
+
+        bool isLate = context.Now - waking.Since >= context.Desired.Times.WakeDeadline;
+        return isLate && !context.Members.Any(member => member.Pod is { IsAdvancing: true, Crashes: 0 });
+    }
 
     private static ClusterAction Prepare(PlanContext context)
     {
@@ -75,14 +91,16 @@ public static class HibernationRules
                 : context.Wait("a quorum of voters");
         }
 
-        return context.Observed.Record.Hibernation is { } record ? FollowSnapshot(context, record) : Ask(context);
+        return context.Observed.Record.Hibernation is { } record
+            ? FollowSnapshot(context, record)
+            : NewSnapshot(context);
     }
 
     private static ClusterAction FollowSnapshot(PlanContext context, HibernationRecord record) =>
         context.Observed.LastSnapshot switch
         {
             null => new ClusterAction.TakeLastSnapshot(record.Snapshot, record.Since, "The cluster is to hibernate."),
-            { IsOurs: false } => Ask(context),
+            { IsOurs: false } => NewSnapshot(context),
             { HasOutdatedDestination: true, EndedAt: null } misplaced => new ClusterAction.DropSnapshot(
                 record.Snapshot,
                 misplaced.Uid,
@@ -91,19 +109,20 @@ public static class HibernationRules
             { IsGood: true } =>
                 Enter(Stopping, record.Snapshot, $"The snapshot {record.Snapshot} is verified. Stopping the members."),
             { EndedAt: { } ended } when context.Now - ended >= context.Desired.Times.BetweenUpgradeSnapshots =>
-                Ask(context),
+                NewSnapshot(context),
             { Problem: { Length: > 0 } problem } => Block(
                 $"the snapshot {record.Snapshot} has not succeeded. {problem} To go on without it, annotate the " +
                 "cluster with kvoperator.io/hibernate-without-snapshot=true."),
             _ => new ClusterAction.Wait($"the snapshot {record.Snapshot} to complete", Recheck),
         };
 
-    private static ClusterAction.TakeLastSnapshot Ask(PlanContext context) => new(
+    private static ClusterAction.TakeLastSnapshot NewSnapshot(PlanContext context) => new(
         string.Create(CultureInfo.InvariantCulture, $"{context.Desired.Name}-asleep-{context.Now:yyyyMMdd-HHmmss}"),
         context.Now,
         "The cluster is to hibernate.");
 
-    // The leader stops last, so that no election is held.
+    /// <summary>Deletes the next member's pod, or records that all members have stopped. The leader stops last, so that
+    /// no election is held.</summary>
     private static ClusterAction Stop(PlanContext context)
     {
         if (context.OnDeletedVolume is { } doomed)
@@ -117,7 +136,8 @@ public static class HibernationRules
             : Enter(Asleep, context.Observed.Record.Hibernation!.Snapshot, "All members have stopped.");
     }
 
-    // A pod on a dead node may never end.
+    /// <summary>The cluster's pods that still have to stop. A terminating pod on a dead node is left out, because it
+    /// may never end.</summary>
     private static IEnumerable<ObservedPod> Running(PlanContext context) =>
         context.Observed.Pods.Where(pod => pod is { IsOurs: true } and not { IsTerminating: true, NodeDownSince: { } });
 

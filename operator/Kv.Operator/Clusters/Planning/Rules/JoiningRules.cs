@@ -9,6 +9,8 @@ public static class JoiningRules
 {
     private const int ObservationsRequired = 2;
 
+    /// <summary>Takes the next step for the member that is joining, or aborts a join that cannot succeed. Returns null
+    /// if no member is joining, or if a later rule must first fix another problem.</summary>
     public static ClusterAction? Continue(PlanContext context)
     {
         if (context.Joiner is not { } member)
@@ -26,8 +28,8 @@ public static class JoiningRules
         if (lostData)
             return AbortJoin(member, "It lost its data before it finished joining.");
 
-        // Check the deadlines before any wait: a pod on a lost node never terminates, and a learner blocks other
-        // repairs.
+        // The learner's deadlines are checked before any step that waits, because a pod on a lost node never
+        // terminates, and a learner that stays blocks other repairs.
         bool isLate = member.IsLearner && context.Now - member.Record.Since >= context.Desired.Times.LearnerDeadline;
         if (isLate && member.Pod is not { IsAdvancing: true } && !HasCaughtUp(context, member))
             return AbortJoin(member, "It did not catch up with the leader in time.");
@@ -37,12 +39,17 @@ public static class JoiningRules
         if (member.Volume is null)
             return new ClusterAction.CreateVolume(member.Name, "The member is new.");
         bool isEnding = member.Volume.IsTerminating || member.Pod is { IsTerminating: true };
+
+        // A member that already votes finishes its join even if its volume or pod is being deleted, because the repair
+        // rules handle both cases.
         if (member.IsVoter && isEnding)
-            return Voter(context, member); // the repair rules handle both cases
+            return ContinueAsVoter(context, member);
         if (member.Volume.IsTerminating)
             return ReattachRules.Unmount(context, member);
 
-        return Pod(context, member) ?? (member.IsLearner ? Learner(context, member) : Voter(context, member));
+        if (EnsurePod(context, member) is { } podStep)
+            return podStep;
+        return member.IsLearner ? ContinueAsLearner(context, member) : ContinueAsVoter(context, member);
     }
 
     public static ClusterAction? OpenToClients(PlanContext context)
@@ -58,8 +65,8 @@ public static class JoiningRules
         return null;
     }
 
-    /// <summary>A member can answer the operator while its pod is unready, but then the client Service omits it.
-    /// </summary>
+    /// <summary>Waits for a member whose pod is not ready, or returns null if all pods are ready. Such a member can
+    /// answer the operator and look healthy, but the client Service does not send it any clients.</summary>
     public static ClusterAction? AwaitReadiness(PlanContext context) =>
         context.Ready.FirstOrDefault(member => member.Pod is { ReadySince: null }) is { } member
             ? context.Wait($"pod {member.Name} to become ready and join the client Service{member.ProblemSuffix}")
@@ -82,12 +89,14 @@ public static class JoiningRules
         };
     }
 
-    /// <summary>Adds the member as a learner. Returns null if another problem must be fixed first, so that later rules
-    /// can fix it.</summary>
+    /// <summary>Takes the next step for a joining member that is not in the member list yet: creates its volume, and
+    /// then adds it as a learner. Returns null if another problem must be fixed first, so that later rules can fix that
+    /// problem.</summary>
     private static ClusterAction? BeforeAdding(PlanContext context, MemberContext member)
     {
-        // The member list is authoritative. A marked volume without an entry means that the member was removed
-        // externally, so its data is unusable.
+        // etcd's member list is authoritative. A volume is marked with the cluster ID only after its member was in that
+        // list. So a marked volume means that something other than the operator has removed the member, whose data is
+        // now unusable.
         bool wasTakenOut = member.Volume is { MarkedFor: not 0 };
         if (wasTakenOut)
             return AbortJoin(member, "It was removed from the member list while it was joining.");
@@ -106,12 +115,14 @@ public static class JoiningRules
         if (member.Volume is null)
             return new ClusterAction.CreateVolume(member.Name, "The member is new.");
 
-        bool isCalm = context.Learner is null && context.Quorum.AreAllHealthy && context.DoViewsAgree &&
+        bool mayAddLearner = context.Learner is null && context.Quorum.AreAllHealthy && context.DoViewsAgree &&
             !context.HasAlarm(AlarmKind.Corrupt) && !context.Voters.Any(voter => voter.Pod is { IsTerminating: true });
-        return isCalm ? new ClusterAction.AddLearner(member.Name, member.Record.Reason) : null;
+        return mayAddLearner ? new ClusterAction.AddLearner(member.Name, member.Record.Reason) : null;
     }
 
-    private static ClusterAction? Pod(PlanContext context, MemberContext member)
+    /// <summary>Creates the joining member's pod, or replaces a pod that can never join. Returns null if the member has
+    /// a usable pod.</summary>
+    private static ClusterAction? EnsurePod(PlanContext context, MemberContext member)
     {
         bool isFirstStart = !member.HadData && member.Volume!.MarkedFor == 0;
         if (member.Pod is null)
@@ -128,16 +139,17 @@ public static class JoiningRules
         if (member.Pod.IsTerminating)
             return context.Wait($"pod {member.Name} to terminate");
 
-        // The pod's --initial-cluster is fixed. If the membership changes before its first start, it can never join.
-        bool isMisled = isFirstStart && member.Answer is null && member.Pod.ReadySince is null &&
+        // A pod's --initial-cluster flag cannot change. If the membership changes before the member first starts, that
+        // pod can never join, and must be created again.
+        bool hasOldMemberList = isFirstStart && member.Answer is null && member.Pod.ReadySince is null &&
             member.Pod.InitialCluster.Length > 0 && member.Pod.InitialCluster != context.InitialCluster();
-        return isMisled
+        return hasOldMemberList
             ? new ClusterAction.DeletePod(
                 member.Name, member.Pod.Uid, member.Pod.Version, "The member list changed before it could join.")
             : null;
     }
 
-    private static ClusterAction? Learner(PlanContext context, MemberContext member)
+    private static ClusterAction? ContinueAsLearner(PlanContext context, MemberContext member)
     {
         if (IsTooMany(context))
         {
@@ -159,7 +171,9 @@ public static class JoiningRules
             $"{member.Name} to catch up with the leader{member.ProblemSuffix}{RoomAdvice(context, member)}");
     }
 
-    /// <summary>If every node already has a member, the replacement of a serving member has nowhere to run.</summary>
+    /// <summary>Returns advice to append to the status message if the joining member's pod cannot be scheduled, and an
+    /// empty string otherwise. If every node already has a member, the replacement of a member that still serves has
+    /// nowhere to run. The advice is given only if the cluster can spare the old member.</summary>
     private static string RoomAdvice(PlanContext context, MemberContext member) =>
         member.Pod is { Problem: PodProblem.Unschedulable } &&
         context.Members.FirstOrDefault(other => other is { HasFailed: true, IsHealthy: true }) is { } old &&
@@ -171,8 +185,9 @@ public static class JoiningRules
         member.Answer is { CaughtUpObservations: >= ObservationsRequired } answer &&
         IsOfThisCluster(context, member, answer);
 
-    /// <summary>Promotion may raise the quorum size, so enough voters must be healthy, counting the new one. Returns
-    /// null while a voter disagrees about the membership, so that the repair rules can handle that voter.</summary>
+    /// <summary>Promotes the learner to a voter. A promotion may raise the quorum size, so enough voters must be
+    /// healthy, counting the new voter. Returns null while the voters disagree about the membership, so that the repair
+    /// rules can handle the voter that lags.</summary>
     private static ClusterAction? Promote(PlanContext context, MemberContext member)
     {
         if (!context.DoViewsAgree)
@@ -184,15 +199,17 @@ public static class JoiningRules
             : context.Wait("more voters to become healthy");
     }
 
-    private static ClusterAction? Voter(PlanContext context, MemberContext member)
+    private static ClusterAction? ContinueAsVoter(PlanContext context, MemberContext member)
     {
         if (member.Answer is not { } answer || !IsOfThisCluster(context, member, answer))
         {
-            // The member is a voter but does not respond correctly. Mark it Ready so that the repair rules apply to it.
+            // The member is a voter but does not respond correctly. It enters the phase Ready anyway, because the
+            // repair rules apply only to members in that phase.
             return Finish(member);
         }
 
-        // A promotion is complete only when every member has applied it; until then some use the old configuration.
+        // A promotion is complete only when every member has applied it. Until then, some members still count the votes
+        // with the old membership.
         if (answer.IsLearner || !context.DoViewsAgree)
             return null;
         return (ClusterAction?)MarkVolume(context, member) ?? Finish(member);
@@ -212,7 +229,9 @@ public static class JoiningRules
     private static bool IsOfThisCluster(PlanContext context, MemberContext member, ObservedMemberStatus answer) =>
         answer.ClusterId == context.Observed.Record.ClusterId && answer.Id == member.Entry!.Id;
 
-    /// <summary>A member that has data and is not listed as a learner may have been promoted already.</summary>
+    /// <summary>Ends the member's join, so that the removal rules remove it. A member that is a voter, or that has data
+    /// but is missing from the member list, may have voted already. Such a member is recorded as a failed voter, and
+    /// not as an aborted join.</summary>
     internal static ClusterAction.EnterPhase AbortJoin(MemberContext member, string why)
     {
         bool mayHaveVoted = member.IsVoter || member is { Entry: null, Volume.MarkedFor: not 0 };

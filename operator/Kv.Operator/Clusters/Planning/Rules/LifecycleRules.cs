@@ -6,8 +6,9 @@ namespace Kv.Operator.Clusters.Planning.Rules;
 /// <summary>Handles deletion, pausing and invalid specs.</summary>
 public static class LifecycleRules
 {
-    /// <summary>Deletes a cluster in any state. It makes no membership changes, because the last members could not
-    /// commit them. Volumes are handled only once no process can write to them.</summary>
+    /// <summary>Takes the next step in deleting a cluster, whatever its state, or returns null if the cluster is not
+    /// being deleted. The rule changes no membership, because the last members could not commit such a change. It
+    /// deletes the pods first, and handles the volumes only once no process can write to them.</summary>
     public static ClusterAction? Delete(PlanContext context)
     {
         if (!context.Desired.IsDeleting)
@@ -15,7 +16,8 @@ public static class LifecycleRules
         if (!context.Observed.HasFinalizer)
             return new ClusterAction.Nothing("The cluster is deleted.");
 
-        // In this step all volumes may be fenced, which would leave none to resume from.
+        // A restore in the step Clearing is finished first. During that step all volumes may be fenced (taken out of
+        // use), so a later KvCluster of this name would find no volume to resume from.
         if (context.Observed.Record.Recovery is { Step: RecoveryStep.Clearing, Member: not "" } recovery)
             return SwitchRules.Clear(context, recovery);
 
@@ -25,7 +27,8 @@ public static class LifecycleRules
         if (pods.Length > 0)
             return context.Wait($"pod {pods[0].Member} to terminate");
 
-        return Volumes(context) ?? new ClusterAction.RemoveFinalizer("Cleanup is complete. Removing the finalizer.");
+        return RetainOrDeleteNextVolume(context) ??
+            new ClusterAction.RemoveFinalizer("Cleanup is complete. Removing the finalizer.");
     }
 
     public static ClusterAction? Pause(PlanContext context) =>
@@ -39,7 +42,7 @@ public static class LifecycleRules
     public static ClusterAction? ReportRefusal(PlanContext context) =>
         context.Desired.Refusal is { } refusal ? new ClusterAction.Blocked(BlockReason.InvalidSpec, refusal) : null;
 
-    private static ClusterAction? Volumes(PlanContext context)
+    private static ClusterAction? RetainOrDeleteNextVolume(PlanContext context)
     {
         foreach (ObservedVolume volume in context.Observed.Volumes)
         {
@@ -64,8 +67,9 @@ public static class LifecycleRules
         return null;
     }
 
-    /// <summary>The pod of a replaced member on a dead node may never end, and its volume is already retained.
-    /// </summary>
+    /// <summary>Whether the pod belongs to a member that was already replaced, and is terminating on a dead node. A
+    /// deletion does not wait for such a pod, because the pod may never end, and its volume is already
+    /// retained.</summary>
     private static bool IsAbandoned(PlanContext context, ObservedPod pod) =>
         pod is { IsTerminating: true, NodeDownSince: not null } && context.Observed.Record.Find(pod.Member) is null;
 }

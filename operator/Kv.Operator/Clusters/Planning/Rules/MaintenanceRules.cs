@@ -6,8 +6,9 @@ namespace Kv.Operator.Clusters.Planning.Rules;
 /// <summary>Maintenance that runs when there is nothing else to do.</summary>
 public static class MaintenanceRules
 {
-    /// <summary>Defragments members with much unused space, one at a time and the leader last. Runs only if all voters
-    /// are healthy and no snapshot is in progress, because it would delay or restart the snapshot.</summary>
+    /// <summary>Defragments members with much unused space, one at a time and the leader last. Returns null if no
+    /// member is due or a voter is unhealthy. It also returns null while a snapshot is in progress, because a
+    /// defragmentation would delay or restart the snapshot.</summary>
     public static ClusterAction? Defragment(PlanContext context)
     {
         MemberContext? next = DueMember(context);
@@ -19,13 +20,13 @@ public static class MaintenanceRules
     /// <summary>The next member to defragment, ignoring running snapshots; null if none is due.</summary>
     internal static MemberContext? DueMember(PlanContext context)
     {
-        long from = context.Desired.DefragmentFromBytes;
-        if (from == 0 || !context.Quorum.AreAllHealthy)
+        long thresholdBytes = context.Desired.DefragmentFromBytes;
+        if (thresholdBytes == 0 || !context.Quorum.AreAllHealthy)
             return null;
 
         return context.Voters
-            .Where(
-                member => IsDue(context, member) && member.Answer!.StoreBytes - member.Answer.StoreInUseBytes >= from)
+            .Where(member => IsDue(context, member))
+            .Where(member => member.Answer!.StoreBytes - member.Answer.StoreInUseBytes >= thresholdBytes)
             .OrderBy(member => member.IsLeader).ThenBy(member => member.Record.Serial)
             .FirstOrDefault();
     }

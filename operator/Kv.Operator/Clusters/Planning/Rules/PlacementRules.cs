@@ -11,7 +11,10 @@ public static class PlacementRules
     public static ClusterAction? Move(PlanContext context)
     {
         bool isCalm = !context.IsAdopting && context.Quorum.AreAllHealthy && context.DoViewsAgree;
-        if (!isCalm || !(context.Now >= NextMoveAt(context)) || Placement.Of(context)?.BestToMove() is not { } member)
+        if (!isCalm)
+            return null;
+        bool isDue = context.Now >= NextMoveAt(context);
+        if (!isDue || Placement.Of(context)?.BestToMove() is not { } member)
             return null;
         return new ClusterAction.EnterPhase(
             member.Name,
@@ -22,19 +25,25 @@ public static class PlacementRules
     }
 
     /// <summary>Cancels a move that cannot succeed or that delays a repair, and keeps the old member. The joining rules
-    /// then find one member too many, and remove the new one.</summary>
-    public static ClusterAction? Cancel(PlanContext context) =>
-        MoverOf(context) is { } member && context.Joiner is not { IsVoter: true }
-            && WhyCancel(context, member) is { } why
+    /// then find one member too many, and remove the new member. Returns null if no move should be cancelled, or if the
+    /// new member already votes.</summary>
+    public static ClusterAction? Cancel(PlanContext context)
+    {
+        if (MoverOf(context) is not { } member || context.Joiner is { IsVoter: true })
+            return null;
+        return WhyCancel(context, member) is { } why
             ? new ClusterAction.EnterPhase(member.Name, MemberPhase.Ready, $"Its move was cancelled, because {why}.")
             : null;
+    }
 
-    /// <summary>Where a joining member must not run; null if no move is in progress.</summary>
+    /// <summary>The nodes and zones that the replacement of a moving member must avoid. Returns null if no move is in
+    /// progress, or if no better place is known.</summary>
     internal static AvoidedPlaces? PlacesToAvoid(PlanContext context) =>
         MoverOf(context) is { } member ? Placement.Of(context)?.PlacesToAvoid(member) : null;
 
-    /// <summary>The earliest time for a move; null if the risk has not been reported yet. New pods postpone it, because
-    /// the next step of a drain may change the placement again.</summary>
+    /// <summary>The earliest time at which a member may be moved, or null if the status does not yet report that the
+    /// placement puts the quorum at risk. Each new pod postpones the move, because the next step of a node drain may
+    /// change the placement again. A cancelled move postpones the next move too.</summary>
     internal static DateTimeOffset? NextMoveAt(PlanContext context)
     {
         if (context.Observed.AtRiskSince is not { } reported)
@@ -46,12 +55,14 @@ public static class PlacementRules
         return retry > settled ? retry : settled;
     }
 
-    /// <summary>The moving member whose replacement has not joined yet.</summary>
+    /// <summary>The member that is being moved and whose replacement has not joined yet, or null if there is
+    /// none.</summary>
     private static MemberContext? MoverOf(PlanContext context) =>
         context.IsComplete
             ? null
             : context.Members.FirstOrDefault(member => member is { IsMoving: true, IsVoter: true });
 
+    /// <summary>Returns the reason to cancel the member's move, as a clause, or null if the move may go on.</summary>
     private static string? WhyCancel(PlanContext context, MemberContext member)
     {
         PlanTimeouts times = context.Desired.Times;

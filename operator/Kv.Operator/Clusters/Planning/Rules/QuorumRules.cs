@@ -3,22 +3,23 @@ using Kv.Operator.Clusters.Planning.Context;
 
 namespace Kv.Operator.Clusters.Planning.Rules;
 
-/// <summary>Reports a loss of quorum. The operator does not guess at a fix; the user decides. If the failed machines
-/// come back, quorum returns without intervention.</summary>
+/// <summary>Reports a loss of quorum or of all data. The operator does not guess at a fix, but leaves the decision to
+/// the user. If the failed machines come back, the quorum returns without intervention.</summary>
 public static class QuorumRules
 {
     public static ClusterAction? ReportLostData(PlanContext context)
     {
-        MemberContext[] had = [.. context.Members.Where(member => member.HadData)];
-        bool isLost = had.Length > 0 && had.All(member => !member.HasData) &&
-            context.Observed.Volumes.All(volume => volume.IsRetained || volume.MarkedFor == 0 || volume.IsLost) &&
-            !context.Quorum.Holds;
-        return !isLost
-            ? null
-            : RecoveryRules.RefuseRequest(context) ?? new ClusterAction.Blocked(
-                BlockReason.DataLost,
-                "All volumes with the cluster's data are lost. " +
-                "Recover the cluster from a snapshot or its archive with a KvRestore.");
+        MemberContext[] hadData = [.. context.Members.Where(member => member.HadData)];
+        bool haveAllLostData = hadData.Length > 0 && hadData.All(member => !member.HasData);
+        bool isNoVolumeLeft =
+            context.Observed.Volumes.All(volume => volume.IsRetained || volume.MarkedFor == 0 || volume.IsLost);
+        if (!haveAllLostData || !isNoVolumeLeft || context.Quorum.Holds)
+            return null;
+
+        return RecoveryRules.RefuseRequest(context) ?? new ClusterAction.Blocked(
+            BlockReason.DataLost,
+            "All volumes with the cluster's data are lost. " +
+            "Recover the cluster from a snapshot or its archive with a KvRestore.");
     }
 
     public static ClusterAction? WaitForQuorum(PlanContext context)
@@ -34,7 +35,8 @@ public static class QuorumRules
                 "Recover it with a KvRestore.");
         }
 
-        // Full volumes may be why the members fail. Expanding them changes no membership and needs no quorum.
+        // Full volumes may be the reason why the members fail, so their expansion is not held back. An expansion
+        // changes no membership and needs no quorum.
         if (VolumeRules.GrowFirst(context) is { } growing)
             return growing;
 

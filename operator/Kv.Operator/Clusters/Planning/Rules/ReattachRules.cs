@@ -7,8 +7,8 @@ namespace Kv.Operator.Clusters.Planning.Rules;
 /// of other problems.</summary>
 public static class ReattachRules
 {
-    /// <summary>Deletes pods that cannot recover: those that need another template, and those in a terminal phase.
-    /// </summary>
+    /// <summary>Deletes a member's pod that cannot recover by itself, because it needs other settings or is in a
+    /// terminal phase. Returns null if there is no such pod.</summary>
     public static ClusterAction? DeleteFailedPod(PlanContext context) =>
         context.Members.Select(member => DeleteFailedPod(context, member)).FirstOrDefault(action => action is not null);
 
@@ -16,17 +16,20 @@ public static class ReattachRules
     {
         if (member.Pod is not { IsTerminating: false } pod)
             return null;
-        return TemplateRules.Change(context, member, pod) ?? (pod is { IsFinished: true, Inspection: null }
+        if (TemplateRules.Change(context, member, pod) is { } templateChange)
+            return templateChange;
+        return pod is { IsFinished: true, Inspection: null }
             ? new ClusterAction.DeletePod(
                 member.Name, pod.Uid, pod.Version, "The pod has stopped and will not restart.")
-            : null);
+            : null;
     }
 
     public static ClusterAction? Reattach(PlanContext context)
     {
         foreach (MemberContext member in context.Members)
         {
-            // If the member list is unavailable, this member's vote may be needed to restore quorum.
+            // A member gets a pod if it is in etcd's member list. It also gets a pod if that list is unavailable,
+            // because its vote may then be needed to restore the quorum.
             bool isWanted = context.Observed.Members is null || member.Entry is not null;
             if (isWanted && member.Pod is null && member.HasData)
             {
@@ -38,15 +41,15 @@ public static class ReattachRules
         return null;
     }
 
-    /// <summary>Waits for a terminating pod to be replaced. It may serve until it exits, so the cluster would otherwise
-    /// look fully reconciled.</summary>
+    /// <summary>Waits until a member's terminating pod has been recreated, or returns null if no pod is terminating.
+    /// Such a pod may serve until it exits, so the cluster would otherwise look fully reconciled.</summary>
     public static ClusterAction? AwaitTermination(PlanContext context) =>
         context.Ready.FirstOrDefault(member => member.Pod is { IsTerminating: true }) is { } member
             ? context.Wait($"pod {member.Name} to terminate and be recreated")
             : null;
 
-    /// <summary>Handles a volume deleted while its member was joining. Deletes the pod to release the claim, so that a
-    /// new one can be created.</summary>
+    /// <summary>Handles a joining member whose claim is being deleted. Kubernetes keeps a claim while a pod uses it, so
+    /// this method deletes the pod, and then waits until the claim is gone and a new claim can be created.</summary>
     internal static ClusterAction Unmount(PlanContext context, MemberContext member) =>
         member.Pod is { IsTerminating: false } pod
             ? new ClusterAction.DeletePod(member.Name, pod.Uid, pod.Version, "Its volume was deleted.")

@@ -3,7 +3,8 @@ using Kv.Operator.Clusters.Planning.Context;
 
 namespace Kv.Operator.Clusters.Planning.Rules;
 
-/// <summary>Records in the status when each failure began, so that timeouts survive an operator restart.</summary>
+/// <summary>Brings the cluster's record up to date with the observed state. The record notes when each failure began,
+/// so that timeouts survive an operator restart. Entries of operations that have ended are dropped.</summary>
 public static class RecordTimers
 {
     public static ClusterRecord Refresh(DesiredCluster desired, ObservedCluster observed)
@@ -12,15 +13,18 @@ public static class RecordTimers
         HibernationRecord? hibernation = HibernationRules.IsOver(context) ? null : observed.Record.Hibernation;
         bool isAsleep = hibernation is { ExplainsSilence: true };
         bool isQuorumLost = context.HasFormed && !context.Quorum.Holds && !isAsleep;
-        return observed.Record with
+        ClusterRecord record = observed.Record;
+        string membersBeforeRoll = RollingUpdateRules.IsRollOver(context) ? "" : record.MembersBeforeRoll;
+        UpgradeSnapshot? upgradeSnapshot = UpgradeRules.IsOver(context) ? null : record.UpgradeSnapshot;
+        return record with
         {
-            MembersBeforeRoll = RollingUpdateRules.IsRollOver(context) ? "" : observed.Record.MembersBeforeRoll,
-            UpgradeSnapshot = UpgradeRules.IsOver(context) ? null : observed.Record.UpgradeSnapshot,
-            QuorumLostSince = isQuorumLost ? observed.Record.QuorumLostSince ?? observed.Now : null,
-            ReplacingSince = context.IsReplacing ? observed.Record.ReplacingSince ?? observed.Now : null,
+            MembersBeforeRoll = membersBeforeRoll,
+            UpgradeSnapshot = upgradeSnapshot,
+            QuorumLostSince = RunTimer(isQuorumLost, record.QuorumLostSince, observed.Now),
+            ReplacingSince = RunTimer(context.IsReplacing, record.ReplacingSince, observed.Now),
             Hibernation = hibernation,
             SetAside = StandbyRules.RecallSetAside(context),
-            Tls = observed.Record.Tls ?? (context.HasFormed ? TlsRules.Recall(context) : null),
+            Tls = record.Tls ?? (context.HasFormed ? TlsRules.Recall(context) : null),
             FailedRollout = TemplateRules.FailureToKeep(context),
             Members =
             [
@@ -30,10 +34,16 @@ public static class RecordTimers
         };
     }
 
+    /// <summary>Returns since when a state has lasted: the recorded time, or the present time if the state is new.
+    /// Returns null if the state does not hold.</summary>
+    private static DateTimeOffset? RunTimer(bool holds, DateTimeOffset? recorded, DateTimeOffset now) =>
+        holds ? recorded ?? now : null;
+
     private static MemberRecord Refresh(MemberContext member, bool isAsleep, DateTimeOffset now)
     {
+        // A joining member needs no timer for its silence, because a join has its own deadline.
         if (member.Record.Phase == MemberPhase.Joining)
-            return member.Record; // joining has its own deadline
+            return member.Record;
 
         return member.IsHealthy || isAsleep
             ? member.Record with { SilentSince = null, Restarts = 0, RestartedAt = null }

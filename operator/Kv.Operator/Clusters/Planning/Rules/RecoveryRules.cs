@@ -10,7 +10,8 @@ namespace Kv.Operator.Clusters.Planning.Rules;
 /// first.</summary>
 public static class RecoveryRules
 {
-    /// <summary>A pod on a healthy node has ended by then.</summary>
+    /// <summary>The time after the start of a recovery by which a pod on a healthy node has terminated. After this
+    /// time, the status suggests that the pod's node may be down.</summary>
     private static readonly TimeSpan UsualStop = TimeSpan.FromMinutes(2);
 
     public static ClusterAction? Recover(PlanContext context)
@@ -30,13 +31,16 @@ public static class RecoveryRules
         };
     }
 
-    /// <summary>Reports an annotation that will not bring the quorum back.</summary>
+    /// <summary>Blocks the plan if the cluster has no quorum and its recover annotation is invalid, so that the user
+    /// learns that the annotation will not bring the quorum back. Returns null in any other case.</summary>
     public static ClusterAction? RefuseRequest(PlanContext context) =>
         context is { Observed.Record.Recovery: null, Quorum.Holds: false, Desired.Request.Problem: { } problem }
             ? new ClusterAction.Blocked(BlockReason.RecoveryRefused, problem)
             : null;
 
-    /// <summary>Reports the annotation of a cluster that has a quorum.</summary>
+    /// <summary>Reports on the recover annotation of a cluster that has a quorum: either why the request is refused, or
+    /// that its KvRestore is still preparing the data. Returns null if there is no annotation, or if the request is a
+    /// dry run or was already handled.</summary>
     public static ClusterAction? ReportRequest(PlanContext context) => context.Desired.Request switch
     {
         null or { IsHarmless: true } => null,
@@ -44,27 +48,35 @@ public static class RecoveryRules
         _ => context.Wait("the KvRestore of the recover annotation to prepare the data"),
     };
 
-    /// <summary>Null if it was withdrawn, or if an earlier operator began the recovery.</summary>
+    /// <summary>Returns the KvRestore that started the recovery. Returns null if that KvRestore was withdrawn, or if an
+    /// earlier release of the operator began the recovery without a KvRestore.</summary>
     internal static ObservedRestore? RestoreOf(PlanContext context, RecoveryRecord recovery) =>
         context.Observed.Restores.FirstOrDefault(each => each.Recovery.RestoreUid == recovery.RestoreUid);
 
-    /// <summary>Without an ID there is no old cluster to return to, and an empty one would form.</summary>
+    /// <summary>Ends the recovery if its request was withdrawn, or if it was meant for a lost quorum and the quorum is
+    /// back. Returns null if the recovery must go on. A cluster without an ID always goes on, because there is no old
+    /// cluster to return to, and an empty cluster would form.</summary>
     internal static ClusterAction? Withdraw(PlanContext context, RecoveryRecord recovery)
     {
+        if (!context.HasFormed)
+            return null;
+
         ObservedRestore? restore = RestoreOf(context, recovery);
-        (bool isAsked, bool needsQuorumLoss) = recovery.RestoreUid.Length > 0
-            ? (restore is not null, restore is { NeedsQuorumLoss: true })
-            : (context.Desired.Request?.Text == recovery.Request, recovery.Source != RecoverySource.Archive);
-        return !context.HasFormed ? null
-            : !isAsked
-                ? new ClusterAction.EndRecovery("The recovery request was withdrawn before any data was changed.")
-            : needsQuorumLoss && context.Quorum.Holds
-                ? new ClusterAction.EndRecovery("The recovery was cancelled because the cluster has quorum again.")
-                : null;
+        bool isFromKvRestore = recovery.RestoreUid.Length > 0;
+        bool isRequested = isFromKvRestore ? restore is not null : context.Desired.Request?.Text == recovery.Request;
+        if (!isRequested)
+            return new ClusterAction.EndRecovery("The recovery request was withdrawn before any data was changed.");
+
+        bool needsQuorumLoss =
+            isFromKvRestore ? restore is { NeedsQuorumLoss: true } : recovery.Source != RecoverySource.Archive;
+        return needsQuorumLoss && context.Quorum.Holds
+            ? new ClusterAction.EndRecovery("The recovery was cancelled because the cluster has quorum again.")
+            : null;
     }
 
-    /// <summary>Fences the old members: deletes any remaining pods, marks their claims so that they are never reused,
-    /// and then drops them from the record.</summary>
+    /// <summary>Takes the old members out of use, one step at a time: deletes their remaining pods, fences their claims
+    /// so that the claims are never reused, and then drops the members from the record. Returns null when all of that
+    /// is done.</summary>
     internal static ClusterAction? FenceOthers(PlanContext context, RecoveryRecord recovery, Func<string, bool> isOther)
     {
         foreach (ObservedPod pod in context.Observed.Pods.Where(pod => pod.IsOurs && isOther(pod.Member)))
@@ -101,19 +113,29 @@ public static class RecoveryRules
                 "permanently down, add the taint node.kubernetes.io/out-of-service to the node");
 
     private static ClusterAction.BeginRecovery? Begin(PlanContext context) =>
-        context.Observed.Restores.FirstOrDefault(restore => RestoreChecks.WhyVoid(context, restore) is null &&
-            RestoreChecks.VolumeOf(context, restore.Recovery) is not null &&
-            RestoreChecks.Awaited(context, restore.Recovery.Source, restore.NeedsQuorumLoss) is null) is { } due
+        context.Observed.Restores.FirstOrDefault(restore => MayBegin(context, restore)) is { } due
             ? new ClusterAction.BeginRecovery(
                 due.Recovery with { StartedAt = context.Now, FirstSerial = context.Observed.Record.NextSerial },
                 $"Starting the requested recovery from {due.Recovery.DescribeSource()}.")
             : null;
 
+    private static bool MayBegin(PlanContext context, ObservedRestore restore) =>
+        RestoreChecks.WhyVoid(context, restore) is null &&
+        RestoreChecks.VolumeOf(context, restore.Recovery) is not null &&
+        RestoreChecks.Awaited(context, restore.Recovery.Source, restore.NeedsQuorumLoss) is null;
+
+    private static RecoveryStep StepAfterStop(RecoveryRecord recovery)
+    {
+        if (recovery.Source == RecoverySource.Survivor)
+            return RecoveryStep.Forcing;
+        return recovery.Member.Length > 0 ? RecoveryStep.Seeding : RecoveryStep.Clearing;
+    }
+
+    /// <summary>Deletes the members' pods one by one, and advances the recovery once all members have stopped.
+    /// </summary>
     private static ClusterAction Stop(PlanContext context, RecoveryRecord recovery)
     {
-        RecoveryStep next = recovery.Source == RecoverySource.Survivor ? RecoveryStep.Forcing
-            : recovery.Member.Length > 0 ? RecoveryStep.Seeding
-            : RecoveryStep.Clearing;
+        RecoveryStep next = StepAfterStop(recovery);
         ObservedPod[] pods =
         [
             .. context.Observed.Pods.Where(pod => pod.IsOurs)
@@ -121,10 +143,11 @@ public static class RecoveryRules
                 .ThenBy(pod => context.Members.Any(member => member.Name == pod.Member && member.IsLeader)),
         ];
 
-        // A minority on dead nodes can neither serve nor join a cluster with another ID.
+        // A restore onto a new volume need not wait for old pods on dead nodes if those pods are a minority. A minority
+        // can neither serve clients nor join the restored cluster, which has another ID.
         bool isMinority = 2 * pods.Length < context.Ready.Count();
-        bool areStopped = pods.Length == 0 || (next == RecoveryStep.Seeding && isMinority &&
-            pods.All(pod => pod is { IsTerminating: true, NodeDownSince: not null }));
+        bool areAllOnDeadNodes = pods.All(pod => pod is { IsTerminating: true, NodeDownSince: not null });
+        bool areStopped = pods.Length == 0 || (next == RecoveryStep.Seeding && isMinority && areAllOnDeadNodes);
         TimeSpan deadline = areStopped ? TimeSpan.MaxValue : context.Desired.Times.SwitchDeadline;
         if (next == RecoveryStep.Seeding &&
             SwitchRules.GiveUp(context, recovery, deadline, "The old members have not stopped in time.") is { } end)
@@ -132,12 +155,16 @@ public static class RecoveryRules
             return end;
         }
 
-        return areStopped ? new ClusterAction.AdvanceRecovery(next, "All members have stopped for the recovery.")
-            : pods[0].IsTerminating ? AwaitEnd(context, pods[^1])
+        if (areStopped)
+            return new ClusterAction.AdvanceRecovery(next, "All members have stopped for the recovery.");
+        return pods[0].IsTerminating
+            ? AwaitEnd(context, pods[^1])
             : DeletePod(pods[0], "All members must stop before the recovery.");
     }
 
-    /// <summary>An earlier operator fenced the volumes first, and left the restore to the bootstrap rule.</summary>
+    /// <summary>Continues a recovery that an earlier release of the operator began without preparing a volume. Such a
+    /// recovery fences the old volumes first, and then leaves the restore to the bootstrap rule. This method returns
+    /// null until that rule has formed the cluster.</summary>
     private static ClusterAction? FinishUnprepared(PlanContext context, RecoveryRecord recovery)
     {
         string source = recovery.DescribeSource();
@@ -153,11 +180,14 @@ public static class RecoveryRules
             : null;
     }
 
-    private static ClusterAction End(PlanContext context, RecoveryRecord recovery) =>
-        context.Desired.Request?.Text == recovery.Request
-            ? new ClusterAction.DropRequest(recovery.Request, "The recovery is complete.")
-            : recovery.Source == RecoverySource.Standby ? new ClusterAction.EndRecovery("The standby was promoted.")
-            : new ClusterAction.EndRecovery(
-                $"Recovered from {recovery.DescribeSource()}. Any remaining volumes of the " +
-                $"{(recovery.Source == RecoverySource.Survivor ? "other" : "old")} members are retained.");
+    private static ClusterAction End(PlanContext context, RecoveryRecord recovery)
+    {
+        if (context.Desired.Request?.Text == recovery.Request)
+            return new ClusterAction.DropRequest(recovery.Request, "The recovery is complete.");
+        if (recovery.Source == RecoverySource.Standby)
+            return new ClusterAction.EndRecovery("The standby was promoted.");
+        return new ClusterAction.EndRecovery(
+            $"Recovered from {recovery.DescribeSource()}. Any remaining volumes of the " +
+            $"{(recovery.Source == RecoverySource.Survivor ? "other" : "old")} members are retained.");
+    }
 }

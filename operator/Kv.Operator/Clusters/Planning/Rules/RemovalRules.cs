@@ -3,25 +3,30 @@ using Kv.Operator.Clusters.Planning.Context;
 
 namespace Kv.Operator.Clusters.Planning.Rules;
 
-/// <summary>Removes members that are leaving or being replaced: first from the member list, then the pod, the volume
-/// and the record. Progress is derived from the phase, member list, pod and volume.
+/// <summary>Removes members that are leaving or being replaced: first from etcd's member list, and then their pod,
+/// their volume and their record. The progress is derived from the member's phase, the member list, the pod and the
+/// volume.
 ///
-/// A member that serves is removed after its replacement votes. One that is down is removed first, because it raises
-/// the quorum without contributing to it. In both cases its volume stays until the replacement votes.</summary>
+/// A member that still serves is removed after its replacement votes. A member that is down is removed first, because
+/// it raises the size of the quorum without contributing a vote. In both cases the member's volume stays until the
+/// replacement votes.</summary>
 public static class RemovalRules
 {
     internal const int LeaderMovesMax = 3;
 
     public static ClusterAction? Continue(PlanContext context)
     {
-        return Going(context).Select(member => Continue(context, member)).FirstOrDefault(action => action is not null);
+        return Departing(context).Select(member => Continue(context, member))
+            .FirstOrDefault(action => action is not null);
     }
 
-    /// <summary>Runs after repair, because repairing another member may unblock the removal.</summary>
+    /// <summary>Reports a member that should be removed from the member list but cannot be yet, or returns null if
+    /// there is none. This rule runs after the repair rule, because repairing another member may unblock the
+    /// removal.</summary>
     public static ClusterAction? ReportBlocked(PlanContext context)
     {
-        MemberContext? member =
-            Going(context).FirstOrDefault(member => member.Entry is not null && !AwaitsReplacement(context, member));
+        MemberContext? member = Departing(context)
+            .FirstOrDefault(member => member.Entry is not null && !AwaitsReplacement(context, member));
         if (member is null)
             return null;
         return context.DoViewsAgree
@@ -31,9 +36,10 @@ public static class RemovalRules
             : context.Wait($"all voters to agree on the member list before {member.Name} is removed");
     }
 
-    /// <summary>Waits for a removed member's pod and volume to disappear. Runs after all member operations, because a
-    /// pod on a lost node may never terminate and must not block them.</summary>
-    public static ClusterAction? AwaitCleanup(PlanContext context) => Going(context).FirstOrDefault() switch
+    /// <summary>Reports what a removal still waits for, such as the member's replacement or the deletion of its pod and
+    /// volume. Returns null if no member is being removed. This rule runs after all other changes to members, because a
+    /// pod on a lost node may never terminate, and must not block those changes.</summary>
+    public static ClusterAction? AwaitCleanup(PlanContext context) => Departing(context).FirstOrDefault() switch
     {
         null => null,
         { Entry: not null } member => context.Wait($"the replacement of {member.Name} to become a healthy voter"),
@@ -42,7 +48,7 @@ public static class RemovalRules
         { } member => context.Wait($"the volume of {member.Name} to be deleted"),
     };
 
-    /// <summary>Whether the member must keep its vote until another member has joined.</summary>
+    /// <summary>Whether a member that is being replaced must keep its vote until its replacement has joined.</summary>
     internal static bool AwaitsReplacement(PlanContext context, MemberContext member)
     {
         if (member is not { Record.Phase: MemberPhase.Replacing, IsVoter: true })
@@ -50,7 +56,9 @@ public static class RemovalRules
         if (member.IsMoving && !context.IsComplete)
             return true;
 
-        // Without a volume, its pod cannot come back. A cluster of two would lose quorum when that pod ends.
+        // A member that has lost its volume, and whose pod is terminating, can never come back, so it need not wait for
+        // its replacement if the cluster can spare it. Otherwise a cluster of two would lose its quorum when that pod
+        // ends.
         bool isEnding = member is { HasData: false, Pod.IsTerminating: true } && context.CanSpare(member);
         int others = context.Members.Count(other => other != member &&
             other is { IsHealthy: true, Record.Phase: MemberPhase.Ready or MemberPhase.Replacing });
@@ -58,19 +66,20 @@ public static class RemovalRules
         return member.IsServing && !isEnding && !isReplaced;
     }
 
-    private static IEnumerable<MemberContext> Going(PlanContext context) =>
+    private static IEnumerable<MemberContext> Departing(PlanContext context) =>
         context.Members.Where(member => member.Record.Phase is MemberPhase.Leaving or MemberPhase.Replacing);
 
     private static ClusterAction? Continue(PlanContext context, MemberContext member)
     {
         if (member.Entry is { } entry)
-            return FromCluster(context, member, entry);
+            return RemoveFromMemberList(context, member, entry);
 
-        // Wait until all voters have applied the removal. A lagging voter could still report the member as present.
-        return context.DoViewsAgree ? Remains(context, member) : null;
+        // The member's pod and volume are cleaned up only after all voters have applied the removal, because a lagging
+        // voter could still report the member as present.
+        return context.DoViewsAgree ? CleanUp(context, member) : null;
     }
 
-    private static ClusterAction? FromCluster(PlanContext context, MemberContext member, MemberEntry entry)
+    private static ClusterAction? RemoveFromMemberList(PlanContext context, MemberContext member, MemberEntry entry)
     {
         if (IsWantedAgain(context, member))
         {
@@ -81,17 +90,22 @@ public static class RemovalRules
         if (!context.DoViewsAgree || AwaitsReplacement(context, member) || VacancyRules.AwaitsPlace(context, member))
             return null;
 
-        bool isAllowed = entry.IsLearner || (member.Record.Phase == MemberPhase.Leaving && member.HasData
-            ? context.CanSpare(member)
-            : context.Quorum.AllowsRemovalOf(member.IsHealthy));
-        if (!isAllowed || (!entry.IsLearner && !OutlastsEndingPods(context, member)))
+        if (!entry.IsLearner && !MayRemoveVoter(context, member))
             return null;
 
         return MoveLeaderFrom(context, member, "The current leader is about to be removed.")
             ?? new ClusterAction.Remove(member.Name, entry.Id, member.Record.Reason);
     }
 
-    /// <summary>A terminating pod still serves, but the remaining voters must not need it for their quorum.</summary>
+    private static bool MayRemoveVoter(PlanContext context, MemberContext member)
+    {
+        bool isSurplus = member.Record.Phase == MemberPhase.Leaving && member.HasData;
+        bool keepsQuorum = isSurplus ? context.CanSpare(member) : context.Quorum.AllowsRemovalOf(member.IsHealthy);
+        return keepsQuorum && OutlastsEndingPods(context, member);
+    }
+
+    /// <summary>Whether the voters that remain after the member's removal have a quorum without those whose pods are
+    /// terminating. A terminating pod still serves, but is about to stop.</summary>
     private static bool OutlastsEndingPods(PlanContext context, MemberContext member)
     {
         int lost = context.Voters.Count(
@@ -99,8 +113,9 @@ public static class RemovalRules
         return new Quorum(context.Quorum.Voters - 1, context.Quorum.Healthy - lost).Holds;
     }
 
-    /// <summary>Transfers leadership away from a member that is about to stop. After a few failed attempts, the
-    /// transfer is skipped.</summary>
+    /// <summary>Transfers the leadership away from a member that is about to stop. Returns null if the member is not a
+    /// healthy leader, if no other member can take over, or if several transfers have failed already. The caller then
+    /// stops the member without a transfer.</summary>
     internal static ClusterAction? MoveLeaderFrom(PlanContext context, MemberContext member, string why)
     {
         if (!member.IsLeader || !member.IsHealthy || context.Observed.LeaderMoveFailures >= LeaderMovesMax)
@@ -118,7 +133,9 @@ public static class RemovalRules
             : new ClusterAction.MoveLeader(member.Name, successor.Name, successor.Entry!.Id, why);
     }
 
-    private static ClusterAction? Remains(PlanContext context, MemberContext member)
+    /// <summary>Takes the next step for a member that has left the member list: deletes its pod, retains or deletes its
+    /// volume, and finally drops its record. Returns null while the next step must wait.</summary>
+    private static ClusterAction? CleanUp(PlanContext context, MemberContext member)
     {
         if (member.Volume is { IsRetained: false, IsTerminating: false } kept && WhyKeep(context, member) is { } why)
             return new ClusterAction.RetainVolume(member.Name, kept.Uid, why);
@@ -129,8 +146,9 @@ public static class RemovalRules
         if (member.Pod is { } pod)
             return new ClusterAction.DeletePod(member.Name, pod.Uid, pod.Version, "The member was removed.");
 
-        // Member names are never reused, so a retained data directory cannot make a new member fail as "removed from
-        // the cluster". The retention policy applies only to scale-downs and moves, because that data is intact.
+        // The retention policy applies only to scale-downs and moves, because only then is the member's data intact.
+        // Keeping such a volume is safe: member names are never reused, so no new member can start on that data and
+        // fail as "removed from the cluster".
         if (member.Volume is { IsRetained: false } volume)
         {
             bool isKept = (member.Record.Phase == MemberPhase.Leaving || member.IsMoving) &&
@@ -146,7 +164,8 @@ public static class RemovalRules
         return new ClusterAction.Forget(member.Name, "Its removal is complete.");
     }
 
-    /// <summary>Whether the remaining members are too few to make a removed member's data unnecessary.</summary>
+    /// <summary>Whether the removed member's volume must not be deleted yet, because too few of the remaining members
+    /// are healthy and have their own data.</summary>
     private static bool MayBeNeeded(PlanContext context, MemberContext member)
     {
         if (member.Record.Cause == ReplacementCause.JoinAborted)
@@ -157,14 +176,16 @@ public static class RemovalRules
             : !new Quorum(context.Quorum.Voters, sound + context.Others.Count(context.IsHealthy)).Holds;
     }
 
-    /// <summary>Whether the user scaled up again before this member was removed.</summary>
+    /// <summary>Whether a healthy member that a scale-down has chosen should stay after all, because the user has
+    /// raised spec.replicas again before the member was removed.</summary>
     private static bool IsWantedAgain(PlanContext context, MemberContext member)
     {
         return member is { Record.Phase: MemberPhase.Leaving, IsHealthy: true } &&
             context.StayingCount < context.Desired.Replicas;
     }
 
-    /// <summary>Why a removed member's volume is kept regardless of the retention policy; null if it is not.</summary>
+    /// <summary>Returns the reason why a removed member's volume is kept whatever the retention policy says, or null if
+    /// there is no such reason.</summary>
     private static string? WhyKeep(PlanContext context, MemberContext member) => member switch
     {
         _ when member.Volume!.HoldsOtherThan(context.Observed.Record.ClusterId) => "It holds another cluster's data.",

@@ -14,7 +14,8 @@ public static class RepairRules
         MemberContext[] unhealthy = [.. context.Ready.Where(member => !member.IsHealthy || !member.HasData)];
         ClusterAction[] actions = [.. unhealthy.Select(member => Repair(context, member))];
 
-        // Prefer acting on any member to waiting for another.
+        // Among the unhealthy members, an action that changes something is preferred to a reported problem, and a
+        // reported problem is preferred to a wait.
         return actions.FirstOrDefault(action => action is { IsPassive: false })
             ?? actions.FirstOrDefault(action => action is ClusterAction.Blocked)
             ?? actions.FirstOrDefault();
@@ -28,7 +29,9 @@ public static class RepairRules
             return new ClusterAction.EnterPhase(member.Name, MemberPhase.Joining, "It is still a learner.");
         if (!member.HasData)
         {
-            bool isSwapped = member.HasVolume; // nothing is known about the contents of the other volume
+            // If the member has a volume without its data, the volume was swapped for another. Nothing is known about
+            // the contents of that other volume, so the cause Unhealthy is used, which retains the volume.
+            bool isSwapped = member.HasVolume;
             return ReplaceIfAllowed(context, member, isSwapped ? Unhealthy : BadData, DescribeDataLoss(member));
         }
 
@@ -52,27 +55,29 @@ public static class RepairRules
         }
 
         if (IsCanary(context, member))
-            return Canary(context, member);
+            return AwaitCanary(context, member);
 
         return Restart(context, member);
     }
 
-    /// <summary>A restart frees no space. A new member has no old database, so the snapshot fits on its volume.
-    /// </summary>
+    /// <summary>Handles a member whose volume has no room for the leader's snapshot. A restart would free no space, so
+    /// the volume is expanded if possible. Otherwise the member is replaced, because a new member has no old database
+    /// beside the snapshot, and the snapshot then fits.</summary>
     private static ClusterAction MakeRoom(PlanContext context, MemberContext member)
     {
         if (context.Observed.ResizeRefusal is null && VolumeRules.GrowFirst(context, member) is { } growing)
             return growing;
 
-        // An expansion may never finish.
+        // The wait for a volume expansion has a deadline, because an expansion may never finish.
         bool isGrowing = member.Volume is { } volume && VolumeRules.IsGrowing(context, volume);
         return isGrowing && member.SilentFor(context.Now) < context.Desired.Times.LearnerDeadline
             ? context.Wait($"the volume of {member.Name} to expand, so that the leader's snapshot fits")
             : ReplaceIfAllowed(context, member, Unhealthy, "Its volume has no room for the leader's snapshot.");
     }
 
-    /// <summary>A healthy member stays until its replacement votes. Any other is removed first, so the cluster must
-    /// keep quorum without it.</summary>
+    /// <summary>Starts to replace the member, or blocks the plan if that would cost the quorum. A healthy member can
+    /// always be replaced, because it stays until its replacement votes. An unhealthy member is removed first, so the
+    /// cluster must keep its quorum without that member.</summary>
     private static ClusterAction ReplaceIfAllowed(
         PlanContext context, MemberContext member, ReplacementCause cause, string why)
     {
@@ -94,20 +99,22 @@ public static class RepairRules
         _ => "Its volume was replaced and no longer holds its data.",
     };
 
-    /// <summary>A crash loop is blamed on the member only if the same template works on another member. Running out of
-    /// memory never is.</summary>
+    /// <summary>Whether the member keeps crashing for a reason of its own. A crash loop is blamed on the member only if
+    /// another member is healthy with the same pod template. Running out of memory is never blamed on the
+    /// member.</summary>
     private static bool CrashesAlone(PlanContext context, MemberContext member) =>
         member.Pod is { Problem: PodProblem.Crashing, HasExternalProblem: false } pod &&
         member.IsDown && pod.Crashes >= context.Desired.Times.CrashesMax &&
         context.Ready.Any(other => other.IsHealthy && other.Pod?.Template == pod.Template);
 
-    /// <summary>Whether an unfinished rollout has given the member a template with which it has yet to serve, which
-    /// makes the template the suspect. <see cref="TemplateRules"/> takes it back where that is possible.</summary>
+    /// <summary>Whether an unfinished rollout has given the member new settings with which it has not served yet. The
+    /// settings are then the likely cause of its problem, and not the member. <see cref="TemplateRules"/> takes the
+    /// settings back where that is possible.</summary>
     private static bool IsCanary(PlanContext context, MemberContext member) =>
         !member.IsOutdated && member.Record.RolledTo == context.Desired.Template &&
         member.Record.Served != context.Desired.Template && context.Ready.Any(other => other.IsOutdated);
 
-    private static ClusterAction Canary(PlanContext context, MemberContext member)
+    private static ClusterAction AwaitCanary(PlanContext context, MemberContext member)
     {
         bool isStalled = context.Now - member.Pod!.CreatedAt >= context.Desired.Times.RollDeadline;
         return isStalled && !member.Pod.IsAdvancing
@@ -118,18 +125,21 @@ public static class RepairRules
             : context.Wait($"{member.Name} to become healthy with the new settings{member.ProblemSuffix}");
     }
 
+    /// <summary>Restarts an unhealthy member, with growing pauses between the restarts, and replaces the member if the
+    /// restarts do not help. Waits instead if a restart cannot help, or if the member is only slow.</summary>
     private static ClusterAction Restart(PlanContext context, MemberContext member)
     {
-        // The kubelet retries by itself, and a new member's pod would meet the same fault.
+        // A pod that has not started yet is left alone. The kubelet retries by itself, and a new member's pod would
+        // meet the same problem.
         if (member.Pod is { AwaitsStart: true, Problem: PodProblem.None or PodProblem.NotStarting })
             return context.Wait($"pod {member.Name} to start{member.ProblemSuffix}");
 
         ClusterAction.Wait wait = context.Wait($"{member.Name} to recover{member.ProblemSuffix}");
         PlanTimeouts times = context.Desired.Times;
-        bool isHopeless = member.Pod!.Problem is PodProblem.Unschedulable or PodProblem.ImageMissing ||
+        bool isBeyondRestart = member.Pod!.Problem is PodProblem.Unschedulable or PodProblem.ImageMissing ||
             member.Pod.HasExternalProblem;
         bool isSlow = member.Answer is { ServesReads: true } || member.Pod.IsAdvancing;
-        if (isHopeless || isSlow || member.SilentFor(context.Now) < times.SilentBeforeRestart)
+        if (isBeyondRestart || isSlow || member.SilentFor(context.Now) < times.SilentBeforeRestart)
             return wait;
 
         int restarts = member.Record.Restarts;
@@ -144,7 +154,8 @@ public static class RepairRules
             { IsRepair = true };
         }
 
-        // The kubelet reports the pod ready, so the operator's network path is at fault, not the member's data.
+        // The member is not replaced if the kubelet reports its pod as ready. The problem is then the network between
+        // the operator and the member, and not the member's data.
         if (member.Pod.ReadySince is not null)
         {
             return context.Wait(
@@ -155,7 +166,9 @@ public static class RepairRules
         return ReplaceIfAllowed(context, member, Unhealthy, $"It is still unhealthy after {restarts} restarts.");
     }
 
-    /// <summary>The pod may never end, and its process may still run. Removal from the member list fences it.</summary>
+    /// <summary>Waits for the node of a member to come back, and replaces the member after a timeout. The pod on that
+    /// node may never end, and its process may still run. That is safe, because a member that was removed from the
+    /// member list can no longer take part in the cluster.</summary>
     private static ClusterAction OnDeadNode(PlanContext context, MemberContext member)
     {
         TimeSpan timeout = context.Desired.Times.NodeTimeout;

@@ -9,10 +9,11 @@ public static class RestoreChecks
 {
     public const string IsSealed = "The cluster is sealed, and a restore would let it accept writes again.";
 
-    /// <summary>How long a plan can be confirmed.</summary>
+    /// <summary>How long the user has to confirm the plan that a KvRestore offers.</summary>
     public static readonly TimeSpan PlanLife = TimeSpan.FromMinutes(30);
 
-    /// <summary>Why the restore must never begin; null if it still may.</summary>
+    /// <summary>Returns the reason why the restore must never begin, as a message for the user. Returns null if the
+    /// restore is still valid.</summary>
     public static string? WhyVoid(PlanContext context, ObservedRestore restore)
     {
         ClusterRecord record = context.Observed.Record;
@@ -25,7 +26,8 @@ public static class RestoreChecks
         if (recovery.Source == RecoverySource.Standby && WhyPromotionVoid(context, restore) is { } why)
             return why;
 
-        // An expiry far in the future means that the clock was set back.
+        // A plan is void once it has expired. It is also void if its expiry is far in the future, because that means
+        // that the clock was set back.
         if (restore.ExpiresAt - context.Now is { } left && (left <= TimeSpan.Zero || left > 2 * PlanLife))
             return "The plan was not confirmed and begun in time.";
         if (restore.QuorumLostSince is { } lost && (context.Quorum.Holds || record.QuorumLostSince != lost))
@@ -35,13 +37,15 @@ public static class RestoreChecks
             return "The cluster's revision has caught up with the one with which the restored cluster would begin.";
         if (recovery.Source != RecoverySource.Survivor)
             return null;
-        return ProblemOfSurvivor(context, recovery.Member) ??
-            (restore.WantsBestSurvivor && MoreRecentThan(context, recovery.Member) is { } better
-                ? $"{better} has come back, and has a more recent log than {recovery.Member}."
-                : null);
+        if (ProblemOfSurvivor(context, recovery.Member) is { } problem)
+            return problem;
+        return restore.WantsBestSurvivor && MoreRecentThan(context, recovery.Member) is { } better
+            ? $"{better} has come back, and has a more recent log than {recovery.Member}."
+            : null;
     }
 
-    /// <summary>What the restore must wait for; null if the members may be stopped now.</summary>
+    /// <summary>Returns what the restore must wait for, as a phrase for a status message. Returns null if the members
+    /// may be stopped now.</summary>
     public static string? Awaited(PlanContext context, RecoverySource source, bool needsQuorumLoss)
     {
         if (context.Observed.Record.Recovery is not null &&
@@ -53,7 +57,8 @@ public static class RestoreChecks
         if (!needsQuorumLoss || !context.HasFormed)
             return context.Quorum.Holds ? AwaitedForWayBack(context) : null;
 
-        // Members that the operator cannot reach may still be serving clients.
+        // The quorum does not count as lost while a majority of the pods is ready, because members that the operator
+        // cannot reach may still be serving clients.
         MemberContext[] voters = [.. context.Members.Where(member => member.Record.Phase != MemberPhase.Joining)];
         int ready = voters.Count(member => member.Pod is { IsTerminating: false, ReadySince: not null });
         if (new Quorum(voters.Length, ready).Holds)
@@ -74,8 +79,9 @@ public static class RestoreChecks
         _ => false,
     };
 
-    /// <summary>The voters that still have their data, the most recent log first. As in an election, that log has every
-    /// acknowledged write that any of them holds. Members that do not answer come last.</summary>
+    /// <summary>Returns the voters that still have undamaged data, ordered with the most recent log first. As in a Raft
+    /// election, the most recent log has every acknowledged write that any of those voters holds. Members that do not
+    /// answer come last.</summary>
     public static MemberContext[] Survivors(PlanContext context)
     {
         IEnumerable<MemberContext> fit = context.Members.Where(member =>
@@ -83,14 +89,21 @@ public static class RestoreChecks
         return [.. fit.OrderByDescending(member => RecencyOf(context, member))];
     }
 
-    /// <summary>The best survivor, if its log is known to be more recent than this member's.</summary>
-    public static string? MoreRecentThan(PlanContext context, string name) =>
-        Survivors(context) is [var best, ..] all &&
-        Array.Find(all, member => member.Name == name) is { Answer: not null } named &&
-        RecencyOf(context, best)!.Value.CompareTo(RecencyOf(context, named)!.Value) > 0
-            ? best.Name
-            : null;
+    /// <summary>Returns the name of the surviving voter with the most recent log, if that log is more recent than the
+    /// log of the named member. Returns null if it is not, or if the named member is no survivor or does not
+    /// answer.</summary>
+    public static string? MoreRecentThan(PlanContext context, string name)
+    {
+        MemberContext[] survivors = Survivors(context);
+        if (Array.Find(survivors, member => member.Name == name) is not { Answer: not null } named)
+            return null;
+        MemberContext best = survivors[0];
+        bool isMoreRecent = RecencyOf(context, best)!.Value.CompareTo(RecencyOf(context, named)!.Value) > 0;
+        return isMoreRecent ? best.Name : null;
+    }
 
+    /// <summary>Returns a message that says why the named member cannot supply the data for a recovery, or null if it
+    /// can.</summary>
     public static string? ProblemOfSurvivor(PlanContext context, string name)
     {
         string[] fit = [.. Survivors(context).Select(member => member.Name)];
@@ -107,20 +120,23 @@ public static class RestoreChecks
         return $"{name} cannot be the survivor: it {why}. {choice}";
     }
 
-    /// <summary>Damaged data is still data, and may be the only copy. So it is never said to be gone.</summary>
+    /// <summary>Explains to the user why no member can supply the data for a recovery. Damaged data is still data, and
+    /// may be the only copy, so the message never says that damaged data is gone.</summary>
     public static string WhyNoSurvivor(PlanContext context) =>
         context.Members.Any(member => member is { HasData: true, Pod.HasDamagedFiles: true })
             ? "Each voter with data has damaged files. Restore a backup, or without one run kubectl kv accept."
             : "No voter still has its data, so recover from a snapshot or the archive.";
 
-    /// <summary>The volume with the restored data; null if it is gone.</summary>
+    /// <summary>Returns the volume that holds the data for the recovery, or null if that volume is gone or
+    /// unusable.</summary>
     public static ObservedVolume? VolumeOf(PlanContext context, RecoveryRecord recovery) =>
         context.Observed.Volumes.FirstOrDefault(volume => volume.Member == recovery.Member &&
             volume is { IsOurs: true, IsTerminating: false, IsLost: false, Origin: VolumeOrigin.Here });
 
     private static string? WhyPromotionVoid(PlanContext context, ObservedRestore promotion)
     {
-        // If the status is lost before a switchover is done, only the claim shows that it must not begin again.
+        // A promotion is void if its claim no longer belongs to a standby. If the status is lost before a switchover is
+        // done, only the claim shows that the promotion must not begin again.
         ObservedVolume? volume = VolumeOf(context, promotion.Recovery);
         if (volume is { IsStandby: false })
             return "The standby has been promoted already.";
@@ -130,22 +146,32 @@ public static class RestoreChecks
             : null;
     }
 
-    /// <summary>Running members are stopped only if they could start again after a failed restore. Returns what must
-    /// happen first; null if nothing.</summary>
+    /// <summary>Returns what must happen before a restore may stop the running members, or null if they may be stopped
+    /// now. Running members are stopped only if they could start again after a failed restore.</summary>
     private static string? AwaitedForWayBack(PlanContext context)
     {
         if (context.OnDeletedVolume is { } doomed)
             return $"{doomed.Name} to be replaced, because its deleted volume would go with its pod";
+        if (!context.Ready.Any(member => member.IsOutdated))
+            return null;
+
         MemberContext[] updated = [.. context.Members.Where(member => member.IsUpdated)];
-        return context.Ready.Any(member => member.IsOutdated) && !updated.Any(member => member.IsHealthy) &&
-            (updated.Length > 0 || !context.IsRolloutDeferred) && !context.Rollout.IsStopped
-                ? "a member to run with the changed spec, which the restored cluster gets"
-                : null;
+        bool hasNewSpecWorked = updated.Any(member => member.IsHealthy);
+        bool awaitsWindow = updated.Length == 0 && context.IsRolloutDeferred;
+        if (hasNewSpecWorked || awaitsWindow || context.Rollout.IsStopped)
+            return null;
+        return "a member to run with the changed spec, which the restored cluster gets";
     }
 
-    // Images of earlier releases report only their commit index.
-    private static (ulong Term, ulong Index)? RecencyOf(PlanContext context, MemberContext member) =>
-        member.Answer is not { } answer ? null
-        : context.Observed.Answers.All(each => each.LastEntry is not null) ? answer.LastEntry
-        : (0, answer.RaftIndex);
+    /// <summary>Returns how recent the member's log is, for comparison with other members, or null if the member does
+    /// not answer. Images of earlier releases report only their commit index. So if any member lacks the last entry's
+    /// term and index, all members are compared by their commit index.</summary>
+    private static (ulong Term, ulong Index)? RecencyOf(PlanContext context, MemberContext member)
+    {
+        if (member.Answer is not { } answer)
+            return null;
+        if (context.Observed.Answers.All(each => each.LastEntry is not null))
+            return answer.LastEntry;
+        return (0UL, answer.RaftIndex);
+    }
 }

@@ -3,9 +3,9 @@ using Kv.Operator.Clusters.Planning.Context;
 
 namespace Kv.Operator.Clusters.Planning.Rules;
 
-/// <summary>Resumes a deleted cluster from its claims. The claims only change owner; the status is then rebuilt from
-/// them as if it had been lost. No member is forced, so Raft keeps a minority from serving outdated data.
-/// Copied claims follow <see cref="CopyRules"/> instead.</summary>
+/// <summary>Resumes a deleted cluster from the claims that it has left. The claims only change their owner, and the
+/// status is then rebuilt from them as if it had been lost. No member is forced to form a cluster by itself, so Raft
+/// keeps a minority from serving outdated data. Copied claims follow <see cref="CopyRules"/> instead.</summary>
 internal static class ResumeRules
 {
     internal const string Field = "spec.storage.resumeFrom";
@@ -26,35 +26,40 @@ internal static class ResumeRules
         ObservedVolume[] old = [.. marked.Where(volume => volume.IsLeftOver)];
         ObservedVolume[] usable = [.. old.Where(volume => volume is { IsStale: false, IsLost: false })];
 
-        // The first claim that changes owner records the choice, so a restarted operator completes the same one.
+        // If this KvCluster already owns a claim with data, that claim records which old cluster was chosen. A
+        // restarted operator therefore goes on taking the claims of the same cluster.
         if (marked.FirstOrDefault(volume => volume is { IsOurs: true, IsRetained: false }) is { } taken)
             return TakeNext(usable.Where(volume => volume.Origin != VolumeOrigin.Copy), taken.MarkedFor);
         if (context.Desired.ResumeFrom is not 0 and var chosen)
         {
             return Use(context, usable, chosen)
-                ?? Ask($"{Field} names the cluster {chosen:x}, which has no usable volume.", usable);
+                ?? AskUser($"{Field} names the cluster {chosen:x}, which has no usable volume.", usable);
         }
 
         if (context.Desired.TakesCopies && usable.Any(volume => volume.Origin == VolumeOrigin.Copy))
             return CopyRules.Choose(context, usable);
         if (context.Desired.TakesCopies && usable.Length == 0)
         {
-            return Ask(
+            return AskUser(
                 $"{Field} is Copy, but no usable claim has a name such as data-{context.Desired.Name}-0.", usable);
         }
 
         if (old.Length == 0 || context.Desired.IgnoresOldVolumes)
             return null;
 
-        // The cluster that was running when the backup was taken is meant, not those that it had set aside.
+        // If some claims were backed up together with this spec, only the claims of their cluster are considered. The
+        // user means the cluster that was running when the backup was taken, and not older clusters whose volumes were
+        // only kept beside it.
         if (Array.Find(usable, volume => volume.IsRestoredWithSpec) is { } running)
             usable = [.. usable.Where(volume => volume.MarkedFor == running.MarkedFor)];
         return FindProblem(context, usable) is { } problem
-            ? Ask(problem, usable)
+            ? AskUser(problem, usable)
             : Use(context, usable, usable[0].MarkedFor);
     }
 
-    /// <summary>Handles a joining member whose claim was left by a deleted KvCluster.</summary>
+    /// <summary>Handles a joining member whose claim was left by a deleted KvCluster. If the member is not in the
+    /// member list, its record is dropped, so that the join starts again with another number. If it is listed, its
+    /// claim is taken over, provided that the data is usable. Returns null in any other case.</summary>
     public static ClusterAction? ResolveCollision(PlanContext context, MemberContext member)
     {
         if (member is not { Record.Phase: MemberPhase.Joining, Volume: { IsLeftOver: true } volume, Pod: null })
@@ -66,6 +71,8 @@ internal static class ResumeRules
             : new ClusterAction.ResumeVolume(member.Name, volume.Uid, "Its member is still in the member list.");
     }
 
+    /// <summary>Returns the reason why the user must decide whether to resume from the volumes, or null if the operator
+    /// may resume from them by itself.</summary>
     private static string? FindProblem(PlanContext context, ObservedVolume[] usable)
     {
         if (usable.Length == 0 && context.Observed.Volumes.Any(each => each is { IsLeftOver: true, IsStandby: true }))
@@ -77,8 +84,10 @@ internal static class ResumeRules
         if (context.Desired.HasBootstrap && !usable.Any(volume => volume.IsRestoredWithSpec))
             return "A deleted cluster of this name left volumes, but spec.bootstrap names another source of data.";
 
+        // The quorum of copied volumes is checked later, because only their inspection shows how many voters there
+        // were.
         if (usable.Any(volume => volume.Origin == VolumeOrigin.Copy))
-            return null; // Their inspection shows how many voters there were.
+            return null;
 
         HashSet<string> voters = [.. usable.SelectMany(volume => volume.Voters)];
         Quorum quorum = voters.Count > 0
@@ -103,7 +112,7 @@ internal static class ResumeRules
             ? new ClusterAction.ResumeVolume(next.Member, next.Uid, $"It holds data of the cluster {clusterId:x}.")
             : null;
 
-    private static ClusterAction.Blocked Ask(string problem, ObservedVolume[] usable)
+    private static ClusterAction.Blocked AskUser(string problem, ObservedVolume[] usable)
     {
         IEnumerable<string> choices = usable.OrderBy(volume => volume.Member, StringComparer.Ordinal)
             .GroupBy(volume => volume.MarkedFor, volume => volume.Member)

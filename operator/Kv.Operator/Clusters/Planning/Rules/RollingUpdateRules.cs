@@ -7,8 +7,9 @@ namespace Kv.Operator.Clusters.Planning.Rules;
 /// updated member. The first member is a canary: the update continues only once it is healthy.</summary>
 public static class RollingUpdateRules
 {
-    /// <summary>A rolling update never changes the membership. A change since the last restart is therefore external,
-    /// or a bug in the new version.</summary>
+    /// <summary>Blocks the plan if the member list has changed since the last restart of a rolling update, and returns
+    /// null otherwise. A rolling update never changes the membership, so such a change was made outside the operator,
+    /// or by a bug in the new version.</summary>
     public static ClusterAction? CompareMembers(PlanContext context)
     {
         string before = context.Observed.Record.MembersBeforeRoll;
@@ -17,27 +18,30 @@ public static class RollingUpdateRules
 
         string[] then = before.Split(' ')[1..];
         string[] now = context.MembersNow().Split(' ');
-        string come = string.Join(", ", now.Except(then));
-        string gone = string.Join(", ", then.Except(now));
+        string added = string.Join(", ", now.Except(then));
+        string removed = string.Join(", ", then.Except(now));
         return new ClusterAction.Blocked(
             BlockReason.MembersChanged,
             "The member list was changed outside the operator during a rolling update (added: " +
-            $"{(come.Length == 0 ? "none" : come)}; removed: {(gone.Length == 0 ? "none" : gone)}). " +
+            $"{(added.Length == 0 ? "none" : added)}; removed: {(removed.Length == 0 ? "none" : removed)}). " +
             "To continue, undo that change, or change the pod settings in the spec again.");
     }
 
-    /// <summary>Whether the membership saved for a rolling update can be discarded.</summary>
+    /// <summary>Whether the member list that was saved for a rolling update can be discarded, because the update is
+    /// complete or the spec now asks for other settings.</summary>
     internal static bool IsRollOver(PlanContext context)
     {
         string before = context.Observed.Record.MembersBeforeRoll;
-        bool isOfAnother = !before.StartsWith(context.Desired.Template + " ", StringComparison.Ordinal);
+        bool isForOtherTemplate = !before.StartsWith(context.Desired.Template + " ", StringComparison.Ordinal);
         bool isDone = context.Observed.Members is not null &&
             context.Ready.All(member => member is { IsUpdated: true, IsHealthy: true }) &&
             before == ClusterRecord.FormatRoll(context.Desired.Template, context.MembersNow());
-        return before.Length > 0 && (isOfAnother || isDone);
+        return before.Length > 0 && (isForOtherTemplate || isDone);
     }
 
-    /// <remarks>All members are healthy here, because the rules for repairs come first in the plan.</remarks>
+    /// <summary>Restarts the next member whose settings are outdated, once the members that were updated before are
+    /// stable. Returns null if no member is outdated, or if the update is deferred or stopped.</summary>
+    /// <remarks>All members are healthy here, because the rules for repairs come earlier in the plan.</remarks>
     public static ClusterAction? Roll(PlanContext context)
     {
         MemberContext[] outdated = [.. context.Ready.Where(member => member.IsOutdated)];
@@ -46,8 +50,8 @@ public static class RollingUpdateRules
         if (!context.DoViewsAgree)
             return context.Wait("all voters to agree on the member list");
         IEnumerable<MemberContext> rolled = context.Ready.Where(member => !member.IsOutdated);
-        if (rolled.FirstOrDefault(member => !IsStable(context, member)) is { } young)
-            return Settle(context, young);
+        if (rolled.FirstOrDefault(member => !IsStable(context, member)) is { } unstable)
+            return AwaitStability(context, unstable);
 
         MemberContext next = outdated
             .OrderBy(member => member.Name != context.Rollout.Failure?.Member)
@@ -57,10 +61,12 @@ public static class RollingUpdateRules
         return Restart(context, next, "Its settings are outdated.", rollsTo: context.Desired.Template);
     }
 
-    /// <summary>Restarts a healthy member if the quorum rules allow stopping it.</summary>
+    /// <summary>Restarts a healthy member, after transferring its leadership if it leads. The result is a wait or a
+    /// block instead if the member has a damaged file, or if the quorum checks do not allow stopping it.</summary>
     internal static ClusterAction Restart(PlanContext context, MemberContext member, string why, string rollsTo = "")
     {
-        // Its process may hold the only copy of a deleted file.
+        // A member with a damaged file is not restarted. If the file was deleted, the running process may hold the only
+        // copy of it.
         if (member.Answer?.DamagedFile is { } file)
             return context.Wait($"{member.Name} to be replaced, because its {file} is damaged (delete its PVC)");
         if (!context.AllowsStopOf(member))
@@ -83,7 +89,7 @@ public static class RollingUpdateRules
         context.Now - since >= context.Desired.Times.StableBeforeNext &&
         LoweredLimits.ExceededBy(context, member) is null;
 
-    private static ClusterAction Settle(PlanContext context, MemberContext member)
+    private static ClusterAction AwaitStability(PlanContext context, MemberContext member)
     {
         if (LoweredLimits.ExceededBy(context, member) is { } exceeded)
         {

@@ -6,10 +6,12 @@ namespace Kv.Operator.Clusters.Planning.Rules;
 /// <summary>Adds or removes one member when no other change is in progress.</summary>
 public static class ScaleRules
 {
-    /// <summary>When scaling down, removes unhealthy members first instead of repairing them.</summary>
+    /// <summary>During a scale-down, chooses an unhealthy member to leave, so that it need not be repaired. Returns
+    /// null if the cluster has no surplus member, or no unhealthy member that it can spare.</summary>
     public static ClusterAction? RemoveUnhealthy(PlanContext context)
     {
-        // A resumed claim may belong to a member that left long ago. It must not push out one that is still starting.
+        // Members that are not in the member list, and were only recorded from a claim of an earlier KvCluster, are not
+        // counted. Such a member may have left long ago, and must not push out a real member that is still starting.
         int former = context.Ready.Count(member => member is { Entry: null, Volume.IsResumed: true });
         bool isTooMany = context.StayingCount - former > context.Desired.Replicas;
         MemberContext? unhealthy = context.Ready
@@ -20,13 +22,15 @@ public static class ScaleRules
             : null;
     }
 
-    /// <summary>If the cluster cannot tolerate a stopped member, or one of its voters is waiting to be replaced, a
-    /// pending scale-up runs before any restarts.</summary>
-    public static ClusterAction? GrowToSafety(PlanContext context) =>
-        context.Quorum.ToleratesOneStop
-            && !context.Members.Any(member => RemovalRules.AwaitsReplacement(context, member))
-            ? null
-            : Grow(context);
+    /// <summary>Adds a member that spec.replicas asks for ahead of a rolling update, if the cluster cannot tolerate a
+    /// stopped member or a voter is waiting to be replaced. Returns null otherwise, so that the update goes
+    /// first.</summary>
+    public static ClusterAction? GrowToSafety(PlanContext context)
+    {
+        bool isSafeToRestart = context.Quorum.ToleratesOneStop &&
+            !context.Members.Any(member => RemovalRules.AwaitsReplacement(context, member));
+        return isSafeToRestart ? null : Grow(context);
+    }
 
     public static ClusterAction? Scale(PlanContext context) => Grow(context) ?? Shrink(context);
 
@@ -54,8 +58,8 @@ public static class ScaleRules
         if (context.StayingCount <= context.Desired.Replicas)
             return null;
 
-        // Remove from the most crowded zone and node to keep the spread even. Otherwise the spread constraint could
-        // keep a crowded zone's pods from being rescheduled there.
+        // A follower from the most crowded zone and node leaves, so that the members stay evenly spread. Otherwise the
+        // spread constraint could keep a crowded zone's pods from being rescheduled there.
         MemberContext victim = context.Ready
             .OrderBy(member => member.IsLeader)
             .ThenByDescending(member => CountColocated(context, member, pod => pod.Zone))
@@ -68,8 +72,8 @@ public static class ScaleRules
             : context.Wait("more voters to become healthy");
     }
 
-    /// <summary>The number of members in the same zone or node as this one, including itself; 0 if its location is
-    /// unknown.</summary>
+    /// <summary>The number of members that share the given member's zone or node, including that member. The number is
+    /// 0 if the member's location is unknown.</summary>
     private static int CountColocated(PlanContext context, MemberContext member, Func<ObservedPod, string> placeOf)
     {
         string place = member.Pod is { } pod ? placeOf(pod) : "";

@@ -3,13 +3,16 @@ using Kv.Operator.Clusters.Planning.Context;
 
 namespace Kv.Operator.Clusters.Planning.Rules;
 
-/// <summary>Keeps a standby from forming a cluster, and keeps the volumes of the cluster that it was before.</summary>
+/// <summary>Keeps a standby, which only replays another cluster's archive, from forming a cluster. If the standby was a
+/// serving cluster before, these rules also keep the volumes of its former members.</summary>
 public static class StandbyRules
 {
     private const string KeptBeside = "It is kept beside the standby.";
 
-    /// <summary>Only a cluster without members or their data is a standby, so no manifest can stop one that serves.
-    /// It stays one until a recovery begins, so no change of its spec can promote it.</summary>
+    /// <summary>Ends the plan of a standby, after setting aside the volumes of former members. Returns null if the
+    /// cluster is not a standby. Only a cluster without members or their data can be a standby, so no manifest can stop
+    /// a cluster that serves. A standby stays a standby until a recovery begins, so no change of its spec can promote
+    /// it.</summary>
     public static ClusterAction? StandBy(PlanContext context)
     {
         bool hasNoMembers = context is { HasFormed: false, Members: [], Observed.Record.Recovery: null };
@@ -24,16 +27,20 @@ public static class StandbyRules
             new ClusterAction.Nothing("The cluster is a standby, and serves no clients until it is promoted.");
     }
 
-    /// <summary>The volume onto which the standby replays.</summary>
+    /// <summary>Returns the volume onto which the standby replays its source's archive, or null if there is
+    /// none.</summary>
     public static ObservedVolume? VolumeOf(PlanContext context) => VolumesOf(context).FirstOrDefault();
 
-    /// <summary>The newest first. There are several only after the node of one has gone down.</summary>
+    /// <summary>Returns the standby's volumes, the newest first. A standby has several volumes only after the node of
+    /// an earlier volume has gone down.</summary>
     public static IEnumerable<ObservedVolume> VolumesOf(PlanContext context) => context.Observed.Volumes
         .Where(volume => volume is { IsOurs: true, IsStandby: true, IsTerminating: false })
         .OrderByDescending(volume => context.Desired.SerialOf(volume.Member));
 
-    /// <summary>A standby that has lost its status must still know that it was a source once. Otherwise its next
-    /// archive would continue the old one, whose mark would stop it.</summary>
+    /// <summary>Returns the ID that the cluster had before it became a standby, or 0 if it had none. If the status was
+    /// lost, the ID is derived from the spec and the volumes. A standby must know that it once served: otherwise its
+    /// next archive would continue the old archive, which holds a notice that the cluster is replaced, and that notice
+    /// would stop the cluster.</summary>
     internal static ulong RecallSetAside(PlanContext context)
     {
         ulong recorded = context.Observed.Record.SetAside;
@@ -44,11 +51,13 @@ public static class StandbyRules
         ObservedVolume[] own = [.. context.Observed.Volumes.Where(volume => volume.IsOurs)];
         ObservedVolume[] ofMembers = [.. own.Where(volume => !volume.IsRetained)];
 
-        // The spec names the present members, so they have yet to be set aside.
+        // If the ID in spec.standby.setAside is that of the present members' volumes, those members have not been set
+        // aside yet, so there is no ID to record.
         if (ofMembers.Any(volume => volume.MarkedFor == inSpec))
             return 0;
 
-        // Members of another cluster come from a promotion, which followed what the spec has set aside.
+        // The members' volumes belong to another cluster than spec.standby.setAside names. They come from a promotion,
+        // which happened after the cluster in the spec was set aside, so the spec has the right ID.
         if (ofMembers.Length > 0)
             return inSpec;
 
@@ -57,8 +66,9 @@ public static class StandbyRules
         return lastFenced?.MarkedFor ?? inSpec;
     }
 
-    /// <summary>Fences the volume of a member whose cluster has been set aside.</summary>
-    /// <returns>Null for any other member's volume. A later rule rebuilds the lost status from that.</returns>
+    /// <summary>Fences (takes out of use) the volume of a member of the cluster that this standby was before.</summary>
+    /// <returns>Null if the volume belongs to any other cluster. A later rule then rebuilds the lost status from that
+    /// volume.</returns>
     private static ClusterAction.FenceVolume? SetAsideOwn(PlanContext context, ObservedVolume volume)
     {
         ClusterRecord record = context.Observed.Record;
@@ -68,7 +78,9 @@ public static class StandbyRules
             : null;
     }
 
-    /// <summary>Handles the volumes of a deleted KvCluster of this name.</summary>
+    /// <summary>Handles the volumes with data that a deleted KvCluster of this name has left. They are fenced (taken
+    /// out of use) if spec.standby.setAside names their cluster, and otherwise the user must decide. Returns null if no
+    /// such volume needs an action.</summary>
     private static ClusterAction? SetAsideLeftOver(PlanContext context, ObservedVolume[] volumes)
     {
         ObservedVolume[] left =
@@ -80,7 +92,8 @@ public static class StandbyRules
             return new ClusterAction.FenceVolume(old.Member, old.Uid, number, KeptBeside);
         }
 
-        // They may be those of a source that was replaced, which must not accept writes again by mistake.
+        // Other left-over volumes are not used without the user's decision. They may belong to a cluster that another
+        // site has replaced, and that cluster must not accept writes again by mistake.
         if (left is not [var other, ..])
             return null;
         return (context.Desired.ResumeFrom != 0 ? ResumeRules.Resume(context) : null) ?? new ClusterAction.Blocked(

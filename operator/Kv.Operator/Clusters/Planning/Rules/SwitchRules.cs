@@ -8,14 +8,19 @@ namespace Kv.Operator.Clusters.Planning.Rules;
 /// fenced and the record is replaced only once the new member serves.</summary>
 internal static class SwitchRules
 {
+    /// <summary>The factor by which the restore's deadline grows while the new member's pod shows no problem, because
+    /// the member may still be loading its data.</summary>
     private const int LoadingFactor = 4;
 
+    /// <summary>Starts the new member on the restored volume, and advances the recovery once that member serves. Until
+    /// then, the restore can be withdrawn or can time out.</summary>
     public static ClusterAction Seed(PlanContext context, RecoveryRecord recovery)
     {
         ObservedPod? pod = context.Observed.Pods.FirstOrDefault(each => each.Member == recovery.Member);
         ObservedMemberStatus? serving = pod is { IsTerminating: false } ? context.Observed.Successor : null;
 
-        // Clients that bypass the Service can already write to the new member. A withdrawal would lose those writes.
+        // The restore can no longer be withdrawn once the new member has accepted writes, because a withdrawal would
+        // lose those writes. Clients that bypass the Service can write to the new member already.
         bool hasWrites = recovery.NewRevision > 0 && serving?.Revision > recovery.NewRevision;
         if (!hasWrites && RecoveryRules.Withdraw(context, recovery) is { } withdrawal)
             return withdrawal;
@@ -27,9 +32,7 @@ internal static class SwitchRules
             };
         }
 
-        string? problem = context.Observed.SuccessorDenial is { } denial ? $"it denies the operator access: {denial}"
-            : pod is { Problem: not PodProblem.None } ? pod.ProblemText
-            : null;
+        string? problem = ProblemOfNewMember(context, pod);
         int factor = pod is not null && problem is null ? LoadingFactor : 1;
         string cause = $"{recovery.Member} does not serve the restored data{(problem is null ? "" : $": {problem}")}.";
         bool isAdvancing = problem is null && pod is { IsAdvancing: true, Crashes: 0 };
@@ -37,13 +40,15 @@ internal static class SwitchRules
             ? TimeSpan.MaxValue
             : (context.Desired.Times.SwitchDeadline * factor) + TimeToDetach(context, recovery, pod);
         string progress = pod is { IsAdvancing: true, ProblemText: [_, ..] text } ? $" ({text})" : "";
-        return GiveUp(context, recovery, deadline, cause) ??
-            Start(context, recovery, pod) ??
-            (problem is null
-                ? context.Wait($"{recovery.Member} to serve the restored data{progress}")
-                : new ClusterAction.Blocked(BlockReason.RestoreFailed, cause));
+        if ((GiveUp(context, recovery, deadline, cause) ?? Start(context, recovery, pod)) is { } step)
+            return step;
+        return problem is null
+            ? context.Wait($"{recovery.Member} to serve the restored data{progress}")
+            : new ClusterAction.Blocked(BlockReason.RestoreFailed, cause);
     }
 
+    /// <summary>Completes the switch after the new member has served: fences the old volumes, puts the restored volume
+    /// into use, and records the new member as the only member.</summary>
     public static ClusterAction Clear(PlanContext context, RecoveryRecord recovery)
     {
         if (RecoveryRules.FenceVolume(context, recovery, member => member != recovery.Member) is { } fencing)
@@ -69,8 +74,9 @@ internal static class SwitchRules
         };
     }
 
-    /// <summary>Aborts a switch that cannot succeed, or that keeps a working cluster down for too long. The deadline
-    /// does not apply if the cluster had no quorum, because it was unavailable anyway.</summary>
+    /// <summary>Aborts a restore whose volume is gone, or that has kept a working cluster down beyond the deadline.
+    /// Returns null if the restore may go on. The deadline does not apply if the cluster had no quorum, because that
+    /// cluster was unavailable anyway.</summary>
     public static ClusterAction? GiveUp(PlanContext context, RecoveryRecord recovery, TimeSpan deadline, string cause)
     {
         if (RestoreChecks.VolumeOf(context, recovery) is null)
@@ -78,9 +84,10 @@ internal static class SwitchRules
             string gone = $"The volume of {recovery.Member}, which has the restored data, is gone.";
             if (context is { HasFormed: false, Desired.IsStandby: true })
             {
-                return context.Observed.Pods.FirstOrDefault(pod => pod is { IsOurs: true, IsTerminating: false })
-                    is { } left
-                    ? RecoveryRules.DeletePod(left, gone)
+                ObservedPod? remaining =
+                    context.Observed.Pods.FirstOrDefault(pod => pod is { IsOurs: true, IsTerminating: false });
+                return remaining is not null
+                    ? RecoveryRules.DeletePod(remaining, gone)
                     : new ClusterAction.EndRecovery($"{gone} The standby starts over.");
             }
 
@@ -89,16 +96,17 @@ internal static class SwitchRules
                 : new ClusterAction.Blocked(BlockReason.RestoreFailed, $"{gone} Create another KvRestore.");
         }
 
-        return context.HasFormed && RecoveryRules.RestoreOf(context, recovery) is { QuorumLostSince: null } &&
-            context.Now - recovery.StartedAt >= deadline
-                ? End(cause)
-                : null;
+        bool hadQuorum = context.HasFormed && RecoveryRules.RestoreOf(context, recovery) is { QuorumLostSince: null };
+        bool isLate = context.Now - recovery.StartedAt >= deadline;
+        return hadQuorum && isLate ? End(cause) : null;
 
         static ClusterAction End(string why) => new ClusterAction.EndRecovery($"{why} The cluster keeps its old data.");
     }
 
-    /// <summary>Detaching an old volume reads its database, so that time does not count. An init container cannot
-    /// report progress, and may hang. So it gets at most one second for each MiB of the volume.</summary>
+    /// <summary>Returns the time that the pod has spent on detaching an old volume, which means giving its data a new
+    /// cluster identity. That time is added to the restore's deadline, because detaching reads the whole database. The
+    /// init container that detaches cannot report progress and may hang, so it gets at most one second for each MiB of
+    /// the volume.</summary>
     private static TimeSpan TimeToDetach(PlanContext context, RecoveryRecord recovery, ObservedPod? pod)
     {
         if (pod is not { DetachedAt: { } end, NodeDownSince: null, IsTerminating: false })
@@ -107,12 +115,23 @@ internal static class SwitchRules
         return TimeSpan.FromSeconds(Math.Clamp((end - recovery.StartedAt).TotalSeconds, 0, mebibytes));
     }
 
+    private static string? ProblemOfNewMember(PlanContext context, ObservedPod? pod)
+    {
+        if (context.Observed.SuccessorDenial is { } denial)
+            return $"it denies the operator access: {denial}";
+        return pod is { Problem: not PodProblem.None } ? pod.ProblemText : null;
+    }
+
+    /// <summary>Creates the pod on the restored volume, or deletes a pod that will not serve. Returns null if the
+    /// present pod is to be waited for.</summary>
     private static ClusterAction? Start(PlanContext context, RecoveryRecord recovery, ObservedPod? pod)
     {
         if (pod is null)
             return new ClusterAction.CreatePod(recovery.Member, PodStart.Succeed, "", "It has the restored data.");
 
-        // A rollout window may open or close meanwhile, which is no reason to start again.
+        // A pod that is ready, makes progress, or runs without a problem on proven settings is kept even if a new pod
+        // would get other settings. A rollout window may open or close during the restore, and that is no reason to
+        // start again.
         bool isPromising = pod.ReadySince is not null || pod.IsAdvancing ||
             (pod.Problem == PodProblem.None && pod.Template == context.Rollout.Proven?.BuildsAs);
         bool isDead = pod.IsFinished || (!isPromising && pod.Template != context.Rollout.HashFor(pod.Member));

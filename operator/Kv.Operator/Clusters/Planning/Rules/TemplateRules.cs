@@ -3,12 +3,14 @@ using Kv.Operator.Clusters.Planning.Context;
 
 namespace Kv.Operator.Clusters.Planning.Rules;
 
-/// <summary>Changes the template of a member that takes no writes. One that fails with new settings goes back to those
-/// with which it last served. One that keeps failing with those gets the new ones, which may be the cure. Neither needs
-/// a quorum or a rollout window. A member whose node is down, or that is merely starting, is left alone.</summary>
+/// <summary>Changes the pod settings (the template) of a member that takes no writes. A member that fails with new
+/// settings goes back to the settings with which it last served. A member that keeps failing with its old settings gets
+/// the new settings, which may be the cure. Neither change needs a quorum or a rollout window. A member whose node is
+/// down, or that is merely starting, is left alone.</summary>
 public static class TemplateRules
 {
-    /// <summary>Names the change that failed. The earlier rules go on maintaining the cluster.</summary>
+    /// <summary>Reports a change of the spec that has failed or is held back, and returns null if there is none. This
+    /// rule comes late in the plan, so the earlier rules go on maintaining the cluster.</summary>
     public static ClusterAction.Blocked? ReportFailure(PlanContext context)
     {
         if (context.Rollout.Failure is not { } failed)
@@ -25,14 +27,17 @@ public static class TemplateRules
             $"the settings with which it last served. Fix or revert the change. {retry}");
     }
 
-    /// <summary>Whether the member's old settings differ from those of the spec, so that there is a choice.</summary>
+    /// <summary>Whether the named member has old settings that differ from the settings in the spec, so that its next
+    /// pod could be built from either.</summary>
     public static bool HasOtherTemplate(PlanContext context, string name) =>
         context.Members.Any(member => member.Name == name && context.Rollout.WayBackOf(member) is not null);
 
-    /// <summary>The record after the API server has refused the pod of a member that
-    /// <see cref="HasOtherTemplate"/>. If the refusal lasts, that template is tried.</summary>
-    /// <param name="wouldSpecCure">Whether the settings of the spec are known to be accepted. Old ones then give way
-    /// at once. Any other refusal may pass, and must not take a change out of its window.</param>
+    /// <summary>Returns the cluster's record after the API server has refused to create the pod of a member for which
+    /// <see cref="HasOtherTemplate"/> is true. If the refusal lasts, the record switches the member to its other
+    /// settings: from the new to the old, or from the old to the new.</summary>
+    /// <param name="wouldSpecCure">Whether the API server is known to accept the settings in the spec. The member then
+    /// gives up its old settings at once. Any other refusal may be temporary, and must not make a change happen outside
+    /// its rollout window right away.</param>
     public static ClusterRecord OnRefusal(PlanContext context, string name, string error, bool wouldSpecCure)
     {
         ClusterRecord record = context.Observed.Record;
@@ -51,15 +56,18 @@ public static class TemplateRules
         return givesWay && context.Rollout.MayTry ? record.Rolling(name, context.Desired.Template) : record;
     }
 
+    /// <summary>Deletes the member's pod if the member should get its other settings, the old or the new. Returns null
+    /// if the pod stays.</summary>
     internal static ClusterAction? Change(PlanContext context, MemberContext member, ObservedPod pod)
     {
         if (pod.NodeDownSince is not null)
             return null;
-        return member.IsUpdated ? TakeBack(context, member, pod) : Advance(context, member, pod);
+        return member.IsUpdated ? TakeBack(context, member, pod) : GiveNewSettings(context, member, pod);
     }
 
-    /// <summary>Records a template once the member has been stable with it. The record of a rollout that the spec no
-    /// longer asks for is dropped, so that the same change must begin again.</summary>
+    /// <summary>Updates the member's record: notes since when the member has been failing, and records its pod's
+    /// template as served once the member has been stable with it. The note of a rollout that the spec no longer asks
+    /// for is dropped, so that the same change would have to begin again.</summary>
     internal static MemberRecord Refresh(PlanContext context, MemberContext member, MemberRecord record)
     {
         bool isFailing =
@@ -75,7 +83,9 @@ public static class TemplateRules
         };
     }
 
-    /// <summary>A failure ends with the change, or when the template has worked after all.</summary>
+    /// <summary>Returns the failed rollout to keep in the status. Returns null if there is none, if the spec no longer
+    /// asks for the failed settings, or if all members have served with those settings after all. The failure becomes
+    /// confirmed when the member on which it happened is healthy again with its old settings.</summary>
     internal static FailedRollout? FailureToKeep(PlanContext context) =>
         context.Observed.Record.FailedRollout is { } failed && failed.Template == context.Desired.Template &&
         context.Members.Any(member => member.Record.Served != failed.Template)
@@ -86,11 +96,14 @@ public static class TemplateRules
             }
             : null;
 
+    /// <summary>Returns the hash of the template to record as the last with which the healthy member has
+    /// served.</summary>
     private static string ServedBy(PlanContext context, MemberContext member, string template, TimeSpan readyFor)
     {
         string before = member.Record.Served;
 
-        // The memory may fill only after the member has counted as stable.
+        // A template whose lowered limit the member exceeds does not count as served, even if it was recorded so
+        // before. The member's memory may fill only after the member has counted as stable.
         if (member.IsUpdated && LoweredLimits.ExceededBy(context, member) is { } exceeded)
             return before == template || before.Length == 0 ? exceeded.Earlier.Hash : before;
         bool isProven = before.Length == 0 || readyFor >= context.Desired.Times.StableBeforeNext ||
@@ -110,7 +123,7 @@ public static class TemplateRules
         };
     }
 
-    private static ClusterAction.DeletePod? Advance(PlanContext context, MemberContext member, ObservedPod pod)
+    private static ClusterAction.DeletePod? GiveNewSettings(PlanContext context, MemberContext member, ObservedPod pod)
     {
         if (!member.IsDown || pod.IsAdvancing)
             return null;
@@ -118,8 +131,10 @@ public static class TemplateRules
         if (own is null || (pod.Template != own.Hash && pod.Template != own.BuildsAs))
             return Delete(pod, "The pod is not running, and its settings are outdated.");
 
-        // The usual delay protects members that serve. This one cannot serve with its old settings. While an upgrade
-        // awaits its snapshot, the new image is held back, and new pods would only keep that snapshot from hurrying.
+        // A member whose old settings name an object that is gone may retry the new settings early. The usual delay
+        // protects members that serve, and this member cannot serve with its old settings. There is no early retry
+        // while an upgrade awaits its snapshot: the new image is held back then, and each new pod would only restart
+        // the timer after which that snapshot is taken at once.
         bool retriesEarly = pod.AwaitsDroppedObject && UpgradeRules.AwaitingSnapshot(context) is null &&
             context.Now - context.Rollout.Failure?.At >= context.Desired.Times.BetweenTriesWithoutWayBack;
         bool mayTry = context.Rollout.MayTry || retriesEarly;
@@ -146,7 +161,8 @@ public static class TemplateRules
             return (staysUnready || takesNoWrites) && context.AllowsStopOf(member);
         }
 
-        // With the old settings, a long start or a repair would only begin again.
+        // A member that is making progress has not failed, however long it takes. With the old settings, its long start
+        // or its repair would only begin again.
         return pod.IsFinished || (!pod.IsAdvancing && member.FailingFor >= PatienceWith(context, pod));
     }
 
@@ -155,7 +171,8 @@ public static class TemplateRules
     {
         (ClusterRecord record, PlanTimeouts times) = (context.Observed.Record, context.Desired.Times);
 
-        // If a rollout has stopped the member, its old settings are known to work. Otherwise a slow start may finish.
+        // If a rollout has stopped the member, its old settings are known to work, so going back is a sure cure.
+        // Otherwise the member gets more time during an outage, because a slow start may still finish.
         bool wasServing = record.MembersBeforeRoll.Length > 0;
         bool runsWithoutError = pod is { AwaitsStart: false, Problem: PodProblem.None };
         if (runsWithoutError)
@@ -165,7 +182,8 @@ public static class TemplateRules
         if (othersNeedItsVote)
             return PatienceInOutage(context, pod, wasServing);
 
-        // The usual case: an exit is an error, but a pull, a mount or a free node may only take time.
+        // In the usual case, a pod that exits has met an error and gets little time. Any other pod may only be waiting
+        // for an image pull, a mount or a free node, and gets the rollout's whole deadline.
         return Exits(pod) ? times.FailingBeforeChange : times.RollDeadline;
     }
 
@@ -178,11 +196,14 @@ public static class TemplateRules
         if (wasServing)
             return brief;
 
-        // A slow pull or mount must not defeat every attempt, so each attempt gets longer.
+        // Each attempt gets more time than the attempt before, so that a slow image pull or mount cannot defeat every
+        // attempt.
         int attempt = 1 + (context.Observed.Record.FailedRollout?.Attempts ?? 0);
         return brief * 2 * attempt;
     }
 
+    /// <summary>Whether the member fails with its old settings so persistently that the new settings are worth a
+    /// try.</summary>
     private static bool IsStuck(PlanContext context, MemberContext member, ObservedPod pod, PodTemplate own)
     {
         PlanTimeouts times = context.Desired.Times;
@@ -192,11 +213,13 @@ public static class TemplateRules
             return false;
         if (member.Record.Phase == MemberPhase.Joining && !member.IsVoter && pod.Problem != PodProblem.None)
             return true;
-        return member.FailingFor >=
-            (Exits(pod) ? times.FailingBeforeChange : pod.AwaitsStart ? times.SilentBeforeRestart : times.RollDeadline);
+        if (Exits(pod))
+            return member.FailingFor >= times.FailingBeforeChange;
+        return member.FailingFor >= (pod.AwaitsStart ? times.SilentBeforeRestart : times.RollDeadline);
     }
 
-    /// <summary>Whether the pod would lack a node with either template, as during a drain.</summary>
+    /// <summary>Whether the pod cannot be scheduled, and the old template would place it in the same way, as during a
+    /// node drain. Changing the template would not help such a pod.</summary>
     private static bool IsCrowdedOut(ObservedPod pod, PodTemplate old) =>
         pod.Problem == PodProblem.Unschedulable && !old.HasOtherPlacement;
 

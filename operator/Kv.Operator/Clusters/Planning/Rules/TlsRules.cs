@@ -25,20 +25,23 @@ public static class TlsRules
 {
     private static readonly TimeSpan Recheck = TimeSpan.FromSeconds(3);
 
-    /// <summary>Runs before the rules that create pods, because the pod template depends on the TLS record.</summary>
+    /// <summary>Records the next step of a change to TLS, or returns null if no step can be taken now. This rule runs
+    /// before the rules that create pods, because the pod template depends on the TLS record.</summary>
     public static ClusterAction? Advance(PlanContext context) =>
         context.Observed.Record.Tls is { } record && record != context.Desired.TlsOfTemplate
             ? context.Wait("the status to show how the members use TLS")
             : Steps(context).FirstOrDefault(step => !step.IsPassive);
 
-    /// <summary>A cluster that only waits for its rollout window stays ready, as with any other setting.</summary>
+    /// <summary>Reports what a change to TLS is blocked by or waiting for, or returns null if there is nothing to
+    /// report. A wait for the rollout window is not reported, so that the cluster stays ready, as with any other
+    /// deferred setting.</summary>
     public static ClusterAction? Await(PlanContext context) => Steps(context)
         .Where(step => step != AwaitWindow(context)).OrderBy(step => step is not ClusterAction.Blocked)
         .FirstOrDefault();
 
     public static ClusterAction? UpdatePeerUrl(PlanContext context)
     {
-        if (context.Observed.Record.Tls?.Peer is not { } state || Misaddressed(context, state) is not { } entry)
+        if (context.Observed.Record.Tls?.Peer is not { } state || FindWrongPeerUrl(context, state) is not { } entry)
             return null;
         TlsMode refusing = state.UsesTls ? Plain : Tls;
         return context is { Quorum.AreAllHealthy: true, DoViewsAgree: true } &&
@@ -48,7 +51,8 @@ public static class TlsRules
             : null;
     }
 
-    /// <summary>The clients that the next step of the client port would cut off.</summary>
+    /// <summary>The names of the clients that still use the protocol (TLS or plain text) which the client port is about
+    /// to refuse.</summary>
     public static IEnumerable<string> ClientsToWaitFor(PlanContext context) =>
         from desired in context.Desired.Tls
         where desired is { Port: TlsPort.Client, Mode: not TlsPreferred }
@@ -56,7 +60,8 @@ public static class TlsRules
         where user.HasTls == (desired.Mode == Plain)
         select user.Name;
 
-    /// <summary>Derives the record from the pods, after the cluster has formed or its status was lost.</summary>
+    /// <summary>Derives each port's TLS mode from the running pods. This fills the TLS record when the cluster has just
+    /// formed, or when its status was lost.</summary>
     internal static TlsRecord Recall(PlanContext context)
     {
         TlsRecord record = context.Desired.TlsOfTemplate;
@@ -84,6 +89,8 @@ public static class TlsRules
         ? context.Desired.Tls.Select(desired => Step(context, desired, record.Of(desired.Port))).OfType<ClusterAction>()
         : [];
 
+    /// <summary>Returns the next step for one port, or the wait or problem that holds that step back. Returns null if
+    /// the port already matches the spec.</summary>
     private static ClusterAction? Step(PlanContext context, DesiredTls desired, TlsState state)
     {
         if (state.Step != None || (desired.HasNewIssuer && state.UsesTls))
@@ -92,27 +99,33 @@ public static class TlsRules
             return null;
 
         var next = new TlsState(state.Mode < desired.Mode ? state.Mode + 1 : state.Mode - 1);
-        ClusterAction? problem = (state.AcceptsBoth, next.AcceptsBoth) switch
-        {
-            (false, _) => BeforeAcceptingBoth(context, desired),
-            (true, true) => UnlessRefused(context, desired, AwaitCertificates(context) ?? AwaitRoll(context)),
-            _ => BeforeRefusing(context, desired, state, next.Mode),
-        };
         string port = desired.Port.ToString().ToLowerInvariant();
-        return problem ?? new ClusterAction.SwitchTls(desired.Port, next, (state.AcceptsBoth, next.AcceptsBoth) switch
+        if (!state.AcceptsBoth)
         {
-            (false, _) => $"The {port} port will accept both TLS and plain text.",
-            (true, true) => $"The {port} port accepts both, and {NameOf(next.UsesTls)} is now used on it.",
-            _ => $"The {port} port will accept only {NameOf(next.UsesTls)}.",
-        });
+            return BeforeAcceptingBoth(context, desired) ?? new ClusterAction.SwitchTls(
+                desired.Port, next, $"The {port} port will accept both TLS and plain text.");
+        }
+
+        if (next.AcceptsBoth)
+        {
+            ClusterAction? problem = UnlessRefused(context, desired, AwaitCertificates(context) ?? AwaitRoll(context));
+            return problem ?? new ClusterAction.SwitchTls(
+                desired.Port, next, $"The {port} port accepts both, and {NameOf(next.UsesTls)} is now used on it.");
+        }
+
+        return BeforeRefusing(context, desired, state, next.Mode) ?? new ClusterAction.SwitchTls(
+            desired.Port, next, $"The {port} port will accept only {NameOf(next.UsesTls)}.");
     }
 
+    /// <summary>Returns the wait or problem that keeps a port from accepting both TLS and plain text, or null if the
+    /// port may do so now.</summary>
     private static ClusterAction? BeforeAcceptingBoth(PlanContext context, DesiredTls desired)
     {
         if (UnlessRefused(context, desired, AwaitCertificates(context)) is { } problem)
             return problem;
 
-        // The members may lack a quorum because some use TLS and others plain text. Accepting both repairs that.
+        // Without a member list, the step waits only until the quorum counts as lost, and then goes ahead. The members
+        // may lack a quorum because some use TLS and others plain text, and accepting both protocols repairs that.
         if (context.Observed.Members is null)
             return context.HasLostQuorum ? null : context.Wait("a quorum of voters");
         if (context.Ready.FirstOrDefault(member => member.Answer is { PortUsers: null }) is { } old)
@@ -126,10 +139,13 @@ public static class TlsRules
             : null;
     }
 
+    /// <summary>Returns the wait or problem that keeps a port from refusing one of the two protocols, or null if the
+    /// port may do so now.</summary>
     private static ClusterAction? BeforeRefusing(PlanContext context, DesiredTls desired, TlsState state, TlsMode next)
     {
-        // If a member still runs in the target mode, nothing can depend yet on the protocol that this mode refuses.
-        // Skipping the waits lets the user revert a stalled change.
+        // The waits are skipped if a member still runs in the target mode, because nothing can depend yet on the
+        // protocol that this mode refuses. They are also skipped if the only member is down and goes back to plain
+        // text. Skipping the waits lets the user revert a stalled change.
         bool isUndone = context.Members.Any(member => member.Pod?.ModeOf(desired.Port) == next) ||
             (next == Plain && context.Members is [{ IsDown: true, Pod.Problem: not PodProblem.None }]);
         if (isUndone)
@@ -137,11 +153,18 @@ public static class TlsRules
         if (UnlessRefused(context, desired, AwaitRoll(context)) is { } problem)
             return problem;
         if (desired.Port == TlsPort.Peer)
-            return Misaddressed(context, state) is { } entry ? context.Wait($"the new URL of {entry.Member}") : null;
+        {
+            return FindWrongPeerUrl(context, state) is { } entry
+                ? context.Wait($"the new URL of {entry.Member}")
+                : null;
+        }
+
         return desired.IsForced ? null : AwaitClients(context, hasTls: next == Plain);
     }
 
-    // A member forgets its clients when it restarts, so each must have run for the whole period.
+    /// <summary>Waits until no client has used the protocol that is about to be refused for a whole settling period,
+    /// and then returns null. A member forgets its clients when it restarts, so each member must have been ready for
+    /// the whole period.</summary>
     private static ClusterAction.Wait? AwaitClients(PlanContext context, bool hasTls)
     {
         TimeSpan period = context.Desired.Times.TrustSettling;
@@ -162,6 +185,8 @@ public static class TlsRules
             : new ClusterAction.Wait(quiet, Recheck);
     }
 
+    /// <summary>Returns the next step in changing the issuer of a port's certificates, or the wait or problem that
+    /// holds that step back.</summary>
     private static ClusterAction ChangeIssuer(PlanContext context, DesiredTls desired, TlsState state)
     {
         if (desired.LocksOutUsers && state.Step is None or Copying)
@@ -191,6 +216,8 @@ public static class TlsRules
         };
     }
 
+    /// <summary>Waits until the bridge Secret, which the members mount during a change of the issuer, has had its
+    /// present contents for the given time. Returns null once it has.</summary>
     private static ClusterAction.Wait? AwaitBridge(PlanContext context, DesiredTls desired, TimeSpan age) =>
         AwaitCertificates(context) ??
         (context.Observed.BridgedAt.TryGetValue(desired.Port, out DateTimeOffset at) && context.Now - at >= age
@@ -212,6 +239,8 @@ public static class TlsRules
             ? new ClusterAction.Wait($"the rollout window at {context.Desired.NextWindow:u}", Recheck)
             : null;
 
+    /// <summary>Refuses the change to TLS while etcd members that the operator does not manage may belong to the
+    /// cluster. Otherwise returns the given action, which may be null.</summary>
     private static ClusterAction? UnlessRefused(PlanContext context, DesiredTls desired, ClusterAction? next) =>
         context.IsAdopting || context.Others.Any()
             ? Refuse(desired, "etcd members belong to the cluster, and the operator cannot change their ports")
@@ -220,7 +249,7 @@ public static class TlsRules
     private static ClusterAction.Blocked Refuse(DesiredTls desired, string why) =>
         new(BlockReason.TlsChangeRefused, $"The change of {desired.Field} is on hold, because {why}.");
 
-    private static MemberEntry? Misaddressed(PlanContext context, TlsState state) =>
+    private static MemberEntry? FindWrongPeerUrl(PlanContext context, TlsState state) =>
         context.Observed.Members?.FirstOrDefault(entry =>
             entry.IsOurs && entry.PeerUrl.StartsWith("https:", StringComparison.Ordinal) != state.UsesTls);
 

@@ -3,11 +3,13 @@ using Kv.Operator.Clusters.Planning.Context;
 
 namespace Kv.Operator.Clusters.Planning.Rules;
 
-/// <summary>Requires a verified snapshot before any member changes version. Until then the desired image remains the
-/// current one, so repairs and other changes continue. A rollback to that image needs no snapshot.</summary>
+/// <summary>Requires a verified snapshot before any member changes its version. Until the snapshot is verified, the
+/// desired image remains the current image, so repairs and other changes continue. A rollback to the image from before
+/// the upgrade needs no snapshot.</summary>
 public static class UpgradeRules
 {
-    /// <summary>Reports once that the snapshot is skipped because no destination is configured.</summary>
+    /// <summary>Reports once that an upgrade goes ahead without a snapshot, because no destination for the snapshot is
+    /// configured. Returns null in any other case.</summary>
     public static ClusterAction? SkipSnapshot(PlanContext context) =>
         context.Desired.Upgrade is { TakesSnapshot: true, HasDestination: false } upgrade && RecordOf(context) is null
             ? new ClusterAction.SkipSnapshot(
@@ -16,8 +18,9 @@ public static class UpgradeRules
                 "spec.snapshots is set.")
             : null;
 
-    /// <summary>A member whose old image cannot be pulled needs the new one. Without a quorum, no snapshot can be taken
-    /// first.</summary>
+    /// <summary>Skips the snapshot before an upgrade if the quorum is lost and a member cannot pull its old image. That
+    /// member needs the new image, and no snapshot can be taken without a quorum. Returns null in any other
+    /// case.</summary>
     public static ClusterAction? SkipForLostQuorum(PlanContext context)
     {
         MemberContext? stranded = FindStranded(context, context.Desired.Times.FailingBeforeChange);
@@ -26,8 +29,9 @@ public static class UpgradeRules
             : null;
     }
 
-    /// <summary>With a quorum, the snapshot is taken at once for such a member, whatever the window. It is skipped only
-    /// if its Job lacks the old image too.</summary>
+    /// <summary>Takes the snapshot before an upgrade at once, even outside the rollout window, if a member cannot pull
+    /// its old image and so needs the new image. The snapshot is skipped only if its Job cannot pull the old image
+    /// either. Returns null if no member lacks its image, or if there is only waiting to do.</summary>
     public static ClusterAction? HurryForMissingImage(PlanContext context)
     {
         MemberContext? stranded = FindStranded(context, context.Desired.Times.ImageMissingFor);
@@ -44,8 +48,10 @@ public static class UpgradeRules
     {
         if (AwaitingSnapshot(context) is not { } upgrade)
             return null;
+
+        // The snapshot is not started before the rollout window opens, because it would be out of date by then.
         if (context.IsRolloutDeferred && RecordOf(context) is null)
-            return null; // It would be out of date when the window opens.
+            return null;
         return AdvanceSnapshot(context, upgrade);
     }
 
@@ -59,7 +65,7 @@ public static class UpgradeRules
     private static ClusterAction AdvanceSnapshot(PlanContext context, DesiredUpgrade upgrade)
     {
         if (RecordOf(context) is not { } asked)
-            return Ask(context, upgrade, attempt: 1);
+            return NewSnapshot(context, upgrade, attempt: 1);
 
         return context.Observed.UpgradeSnapshot switch
         {
@@ -76,30 +82,32 @@ public static class UpgradeRules
                 asked.At,
                 upgrade.From,
                 $"The upgrade to {upgrade.To} starts once the snapshot is verified."),
-            { IsOurs: false } => Ask(context, upgrade, asked.Attempt + 1),
+            { IsOurs: false } => NewSnapshot(context, upgrade, asked.Attempt + 1),
             { IsGood: true } => new ClusterAction.AcceptSnapshot(
                 asked.Name, $"The snapshot {asked.Name} is verified. The upgrade can start."),
             { EndedAt: { } ended } when context.Now - ended >= context.Desired.Times.BetweenUpgradeSnapshots =>
-                Ask(context, upgrade, asked.Attempt + 1),
+                NewSnapshot(context, upgrade, asked.Attempt + 1),
             { EndedAt: not null } failed => Report(context, asked, upgrade, failed),
             { Problem.Length: > 0 } waiting => Report(context, asked, upgrade, waiting),
             _ => context.Wait($"the snapshot {asked.Name} to complete before the upgrade to {upgrade.To}"),
         };
     }
 
-    /// <summary>Whether all members are updated and healthy, so that the snapshot record can be discarded.</summary>
+    /// <summary>Whether the upgrade is over, because all members are updated and healthy. The record of the snapshot
+    /// that was taken before the upgrade can then be discarded.</summary>
     internal static bool IsOver(PlanContext context) =>
         context.Desired is { Upgrade: null, Problem: null } && context.Observed.Members is not null &&
         context.Ready.All(member => member is { IsUpdated: true, IsHealthy: true });
 
-    /// <summary>The snapshot record for this upgrade. It is matched by source image, so it stays valid if the target
-    /// version changes halfway.</summary>
+    /// <summary>Returns the record of the snapshot for the present upgrade, or null if there is none yet. The record is
+    /// matched by the image that the upgrade starts from, so it stays valid if the target version changes
+    /// halfway.</summary>
     private static UpgradeSnapshot? RecordOf(PlanContext context) =>
         context.Observed.Record.UpgradeSnapshot is { } known && known.From == context.Desired.Upgrade!.From
             ? known
             : null;
 
-    private static ClusterAction.TakeSnapshot Ask(PlanContext context, DesiredUpgrade upgrade, int attempt)
+    private static ClusterAction.TakeSnapshot NewSnapshot(PlanContext context, DesiredUpgrade upgrade, int attempt)
     {
         string name = $"{context.Desired.Name}-before-{upgrade.To}";
         return new ClusterAction.TakeSnapshot(
@@ -110,6 +118,8 @@ public static class UpgradeRules
             $"The upgrade to {upgrade.To} starts once the snapshot is verified.");
     }
 
+    /// <summary>Returns a member that cannot pull its image and has been failing for at least the given time, or null
+    /// if there is none.</summary>
     private static MemberContext? FindStranded(PlanContext context, TimeSpan atLeast) =>
         context.Members.FirstOrDefault(member => member.Pod is { LacksImage: true } && member.FailingFor >= atLeast);
 

@@ -3,14 +3,18 @@ using Kv.Operator.Clusters.Planning.Context;
 
 namespace Kv.Operator.Clusters.Planning.Rules;
 
-/// <summary>Keeps the vote of a failed member whose data may be intact, until its replacement has a place. Without one,
-/// the removal would gain nothing, and the member could no longer help when its node returns.
+/// <summary>Keeps the vote of a failed member whose data may be intact, until its replacement has a place, which means
+/// a node and a volume. Without such a place, the removal would gain nothing, and the failed member could no longer
+/// help when its node returns.
 ///
-/// etcd adds no learner while a voter is down. So the replacement first gets its volume and a pod that only inspects
-/// it. Once that pod has run, the scheduler, the quotas and the provisioner have all agreed. A member that fails on a
-/// node that takes new pods needs no such proof, because it frees its own place.</summary>
+/// etcd adds no learner while a voter is down, so the replacement cannot simply be started as a test. Instead, the
+/// replacement first gets its volume, and a pod that only inspects that volume. Once that pod has run, the scheduler,
+/// the quotas and the provisioner have all agreed. A member that fails on a node that takes new pods needs no such
+/// proof, because its removal frees its own place.</summary>
 public static class VacancyRules
 {
+    /// <summary>Takes the next step in testing whether a failed member's replacement can run, or calls the replacement
+    /// off if the member may recover. Returns null if there is no step to take now.</summary>
     public static ClusterAction? Find(PlanContext context)
     {
         if (MaybeIntact(context).FirstOrDefault(member => MayRecover(context, member)) is { } returned)
@@ -24,24 +28,38 @@ public static class VacancyRules
             context.Desired.MemberName(serial), serial, IsSeed: false, $"It is to replace {failed.Name}.");
     }
 
-    /// <summary>The wait can take days, so the volumes of the other members still grow.</summary>
-    public static ClusterAction? Await(PlanContext context) =>
-        MaybeIntact(context).FirstOrDefault(member => AwaitsPlace(context, member)) is { } failed
-            ? (ClusterAction?)(VolumeRules.Grow(context) as ClusterAction.GrowVolume) ?? context.Wait(
-                $"a place for the replacement of {failed.Name}{context.Joiner?.ProblemSuffix}. Until then " +
-                $"{failed.Name} keeps its vote. Bring its node back, or add a node")
-            : null;
+    /// <summary>Reports that a failed member's replacement has no node to run on yet, or returns null if no replacement
+    /// is waiting. The wait can take days, so this rule still expands the volumes of the other members.</summary>
+    public static ClusterAction? Await(PlanContext context)
+    {
+        if (MaybeIntact(context).FirstOrDefault(member => AwaitsPlace(context, member)) is not { } failed)
+            return null;
+        if (VolumeRules.Grow(context) is ClusterAction.GrowVolume expansion)
+            return expansion;
+        return context.Wait(
+            $"a place for the replacement of {failed.Name}{context.Joiner?.ProblemSuffix}. Until then " +
+            $"{failed.Name} keeps its vote. Bring its node back, or add a node");
+    }
 
-    internal static bool AwaitsPlace(PlanContext context, MemberContext member) =>
-        MaybeIntact(context).Contains(member) && member.Pod is not { NodeDownSince: null, IsNodeCordoned: false } &&
-        context.Joiner is not ({ Answer: not null } or { IsVoter: true }) && !HasPlace(context);
+    /// <summary>Whether the failed member keeps its vote, because nothing shows yet that its replacement can run.
+    /// </summary>
+    internal static bool AwaitsPlace(PlanContext context, MemberContext member)
+    {
+        if (!MaybeIntact(context).Contains(member))
+            return false;
+        bool freesOwnPlace = member.Pod is { NodeDownSince: null, IsNodeCordoned: false };
+        bool hasReplacementStarted = context.Joiner is { Answer: not null } or { IsVoter: true };
+        return !freesOwnPlace && !hasReplacementStarted && !HasPlace(context);
+    }
 
-    /// <summary>Whether an inspection pod is still needed to find or prove a place.</summary>
+    /// <summary>Whether the inspection pod must stay, because it tests or proves that a failed member's replacement can
+    /// be scheduled.</summary>
     internal static bool Reserves(PlanContext context, ObservedPod pod) =>
         context.Joiner is { Entry: null } joiner && joiner.Name == pod.Member && MaybeIntact(context).Any();
 
-    /// <summary>The nodes on which another member would be one too many; null if there are none. The scheduler alone
-    /// would give away a node while its member's pod is being recreated.</summary>
+    /// <summary>Returns the nodes that already have as many members as one node may have, or null if there are none or
+    /// the members need not be spread. A new pod must avoid those nodes explicitly, because the scheduler alone would
+    /// give away a node while the pod of that node's member is being recreated.</summary>
     internal static AvoidedPlaces? FullNodes(PlanContext context)
     {
         int most = context.Desired.NeedsOwnNodes ? 1 : Placement.ToleratedOf(context.Desired.Replicas);
@@ -51,27 +69,43 @@ public static class VacancyRules
         return context.Desired.SpreadsOverNodes && nodes.Length > 0 ? new(nodes, "") { AreFull = true } : null;
     }
 
-    /// <summary>A member that is returning may need the same place, so the proof counts only once it serves.</summary>
+    /// <summary>Whether the replacement's inspection pod has run on a usable node, which proves that the replacement
+    /// can be scheduled. A member that is returning may need the same node, so the proof counts only while all members
+    /// that stay are healthy.</summary>
     private static bool HasPlace(PlanContext context) =>
         context.Joiner?.Pod is { NodeDownSince: null, IsNodeCordoned: false, IsTerminating: false }
             and { Inspection: { Contents: not null } or { Failure: not null } } &&
         context.Ready.All(member => member.IsHealthy) && !IsTaken(context);
 
+    /// <summary>Whether each member needs a node of its own, and another member runs on the joining member's
+    /// node.</summary>
     private static bool IsTaken(PlanContext context) =>
         context is { Desired: { NeedsOwnNodes: true, SpreadsOverNodes: true }, Joiner.Pod.Node: [_, ..] node } &&
         context.Ready.Any(member => member.Pod?.Node == node);
 
+    /// <summary>The voters that are being replaced although their data may be intact, as long as the cluster lacks
+    /// their replacements.</summary>
     private static IEnumerable<MemberContext> MaybeIntact(PlanContext context) => context.Voters.Where(member =>
         member is { Record.Cause: ReplacementCause.Unhealthy, HasData: true } && !context.IsComplete);
 
-    /// <summary>Whether the reason for the replacement has ended, so that the repair rules must judge again.</summary>
-    private static bool MayRecover(PlanContext context, MemberContext member) =>
-        context.Joiner is not { IsVoter: true } && (member.IsHealthy ||
-            !(member.HasNodeTimedOut || member.Pod?.Crashes >= context.Desired.Times.CrashesMax ||
-                member.Record.Restarts >= context.Desired.Times.RestartsMax ||
-                member.Pod is { LacksRoomToCatchUp: true }));
+    /// <summary>Whether the reason for replacing the member has ended, so that the replacement is called off and the
+    /// repair rules judge the member again. That is no longer possible once the new member votes.</summary>
+    private static bool MayRecover(PlanContext context, MemberContext member)
+    {
+        if (context.Joiner is { IsVoter: true })
+            return false;
+        if (member.IsHealthy)
+            return true;
 
-    /// <summary>The joining rules create the volume, and handle a member that is a learner already.</summary>
+        bool keepsCrashing = member.Pod?.Crashes >= context.Desired.Times.CrashesMax;
+        bool hasUsedAllRestarts = member.Record.Restarts >= context.Desired.Times.RestartsMax;
+        bool lacksRoom = member.Pod is { LacksRoomToCatchUp: true };
+        return !(member.HasNodeTimedOut || keepsCrashing || hasUsedAllRestarts || lacksRoom);
+    }
+
+    /// <summary>Runs a pod that inspects the joining member's volume, to test whether that member can be scheduled, and
+    /// starts over if the test fails. Returns null if there is nothing to do now. That includes a member that has no
+    /// volume yet or is already a learner, because the joining rules handle both.</summary>
     private static ClusterAction? Reserve(PlanContext context, MemberContext joiner, MemberContext failed)
     {
         if (joiner is not { Entry: null, Volume: { MarkedFor: 0 } volume })
@@ -83,7 +117,9 @@ public static class VacancyRules
             return JoiningRules.AbortJoin(joiner, "No pod could use its volume.");
         if (joiner.Pod is { IsTerminating: false } pod && (isLate || pod.IsFinished))
         {
-            // The other members may have moved, and a change of the spec may have been no help.
+            // The test pod is deleted, so that the next test starts afresh. The other members may have moved to other
+            // nodes since the pod was created. New settings from the spec are taken back too, because they may have
+            // been no help.
             return new ClusterAction.DeletePod(joiner.Name, pod.Uid, pod.Version, "It found no place.")
             { RollsTo = "" };
         }

@@ -13,8 +13,8 @@ public static class VersionRules
             BlockReason.UnsupportedVersion, refusal + " The members keep their current version.")
         : null;
 
-    /// <summary>Detects an image whose tag differs from the version it runs, which would invalidate later upgrade
-    /// checks.</summary>
+    /// <summary>Blocks the plan if a member reports another version than its image's tag names, because later upgrades
+    /// would be checked against the wrong version. Returns null if all versions match.</summary>
     public static ClusterAction? CompareToDesired(PlanContext context)
     {
         if (context.Desired.Version is not { } desired)
@@ -34,7 +34,8 @@ public static class VersionRules
                 $"{Reported(other)}. Use an image whose tag matches its {kind}.");
     }
 
-    /// <summary>An upgrade is complete when all members report the same storage version.</summary>
+    /// <summary>Waits until all healthy members report the same storage version, because an upgrade is complete only
+    /// then. Returns null if they agree.</summary>
     public static ClusterAction? AwaitData(PlanContext context)
     {
         int versions = context.Ready.Where(member => member.IsHealthy)
@@ -42,17 +43,18 @@ public static class VersionRules
         return versions > 1 ? context.Wait("all members to agree on the storage version") : null;
     }
 
-    /// <summary>All members must eventually report the same cluster version, and it must not be newer than any member.
-    /// It may be older: kv-node keeps it low enough for etcd 3.5 to join.</summary>
+    /// <summary>Checks the cluster version that the members report, and returns null if it is in order. All members
+    /// must eventually report the same cluster version, and that version must not be newer than any member's own
+    /// version. The cluster version may be older, because kv-node keeps it low enough for etcd 3.5 to join.</summary>
     public static ClusterAction? CompareCluster(PlanContext context)
     {
-        (MemberContext Member, Version Cluster)[] said =
+        (MemberContext Member, Version Cluster)[] reports =
         [
             .. context.Ready.Where(member => member.IsHealthy)
                 .Select(member => (member, VersionSteps.Parse(member.Answer!.ClusterVersion)!))
                 .Where(each => each.Item2 is not null),
         ];
-        foreach ((MemberContext member, Version cluster) in said)
+        foreach ((MemberContext member, Version cluster) in reports)
         {
             if (VersionSteps.Parse(member.Answer!.Version) is { } runs && VersionSteps.IsLater(cluster, runs))
             {
@@ -63,11 +65,11 @@ public static class VersionRules
             }
         }
 
-        if (said.Select(each => each.Cluster).Distinct().Count() <= 1)
+        if (reports.Select(each => each.Cluster).Distinct().Count() <= 1)
             return null;
         bool isLate = context.Ready.All(member => member.Pod is { ReadySince: { } since } &&
             context.Now - since >= context.Desired.Times.RollDeadline);
-        string answers = string.Join(", ", said.Select(each => $"{each.Member.Name} reports {each.Cluster}"));
+        string answers = string.Join(", ", reports.Select(each => $"{each.Member.Name} reports {each.Cluster}"));
         return isLate
             ? new ClusterAction.Blocked(
                 BlockReason.UnexpectedVersion,

@@ -9,6 +9,9 @@ public static class VolumeRules
 {
     private static readonly TimeSpan Recheck = TimeSpan.FromSeconds(15);
 
+    /// <summary>Takes the next step in expanding the volumes: restarts a member whose volume must be remounted, lowers
+    /// a request that the spec has withdrawn, or expands the next volume. Returns null if no step can be taken
+    /// now.</summary>
     public static ClusterAction? Grow(PlanContext context)
     {
         MemberContext[] members =
@@ -16,26 +19,26 @@ public static class VolumeRules
             .. context.Ready.Where(member => member.HasVolume)
                 .OrderBy(member => member.IsLeader).ThenBy(member => member.Record.Serial),
         ];
-        MemberContext? ready = members.FirstOrDefault(member =>
+        MemberContext? toRemount = members.FirstOrDefault(member =>
             IsGrowing(context, member.Volume!) && CanRemountHelp(member) && !MayGrowOnline(context, member.Volume!));
-        if (ready is not null)
+        if (toRemount is not null)
         {
             return RollingUpdateRules.Restart(
-                context, ready, "Its volume must be remounted to expand the file system.");
+                context, toRemount, "Its volume must be remounted to expand the file system.");
         }
 
         if (context.Observed.ResizeRefusal is not null)
             return null;
 
         long desired = context.Desired.VolumeBytes;
-        MemberContext? mistaken = members.FirstOrDefault(member =>
+        MemberContext? overRequested = members.FirstOrDefault(member =>
             member.Volume is { CapacityBytes: not 0 } volume && volume.RequestedBytes > desired &&
             volume.CapacityBytes <= desired);
-        if (mistaken is not null)
+        if (overRequested is not null)
         {
             return new ClusterAction.GrowVolume(
-                mistaken.Name,
-                mistaken.Volume!.Uid,
+                overRequested.Name,
+                overRequested.Volume!.Uid,
                 desired,
                 "spec.storage.size was lowered before the volume had expanded.");
         }
@@ -48,8 +51,9 @@ public static class VolumeRules
             : null;
     }
 
-    /// <summary>Runs after the rules that can proceed meanwhile, because an expansion may be slow or never finish.
-    /// </summary>
+    /// <summary>Reports a volume expansion that is in progress or that the API server has refused, and returns null if
+    /// there is none. This rule comes late in the plan, because an expansion may be slow or never finish, and must not
+    /// block other work.</summary>
     public static ClusterAction? AwaitGrowth(PlanContext context)
     {
         bool isRefused = context.Observed.ResizeRefusal is not null && context.Ready.Any(member =>
@@ -70,8 +74,9 @@ public static class VolumeRules
     internal static ClusterAction? GrowFirst(PlanContext context) =>
         context.Members.Select(member => GrowFirst(context, member)).FirstOrDefault(action => action is not null);
 
-    /// <summary>Expands the volume of a member that fails to start or to catch up, without waiting for quorum, because
-    /// a full volume may be the cause. Healthy members are left to the regular expansion rule.</summary>
+    /// <summary>Expands the volume of a member that fails to start or to catch up, without waiting for a quorum,
+    /// because a full volume may be the cause. Returns null if no expansion can help now. Healthy members are left to
+    /// the regular expansion rule.</summary>
     internal static ClusterAction? GrowFirst(PlanContext context, MemberContext member)
     {
         bool isStuck = member is { Pod.LacksRoomToCatchUp: true }
@@ -95,25 +100,30 @@ public static class VolumeRules
             : null;
     }
 
-    /// <summary>A message suffix that explains why the volume cannot be expanded.</summary>
+    /// <summary>Returns a sentence to append to a status message if the member's volume should grow but its storage
+    /// class does not allow that. Returns an empty string otherwise.</summary>
     internal static string SuffixOf(PlanContext context, MemberContext member) =>
         member.Volume?.RequestedBytes < context.Desired.VolumeBytes && !context.Observed.CanVolumesGrow
             ? " The storage class does not allow volume expansion."
             : "";
 
-    /// <summary>Whether the capacity is still below both the claim's request and the size in the spec.</summary>
+    /// <summary>Whether an expansion of the volume is in progress: its capacity is still below both the claim's request
+    /// and the size in the spec.</summary>
     internal static bool IsGrowing(PlanContext context, ObservedVolume volume) =>
         volume.CapacityBytes != 0 &&
         volume.CapacityBytes < Math.Min(volume.RequestedBytes, context.Desired.VolumeBytes);
 
-    /// <summary>Describes a claim that requests more than the spec; null if there is none.</summary>
+    /// <summary>Returns a status message about a member's claim that requests more than spec.storage.size, or null if
+    /// there is no such claim.</summary>
     internal static string? DescribeOversized(PlanContext context) =>
         context.Ready.FirstOrDefault(member => member.Volume?.RequestedBytes > context.Desired.VolumeBytes) is { } large
             ? $"The volume of {large.Name} requests {large.Volume!.RequestedBytes} bytes and cannot shrink to " +
                 "spec.storage.size. Raise spec.storage.size to match."
             : null;
 
-    /// <summary>Recreates the first member's claim in another class. Only for a cluster that has not formed.</summary>
+    /// <summary>Deletes the first member's claim if the spec now names another storage class, so that the claim is
+    /// created again in that class. Returns null if the class is right, the volume is marked as having data, or the
+    /// member is up. Call this method only for a cluster that has not formed.</summary>
     internal static ClusterAction? CorrectClass(PlanContext context, MemberContext seed)
     {
         ObservedVolume volume = seed.Volume!;
@@ -130,7 +140,9 @@ public static class VolumeRules
         return requested != desired;
     }
 
-    /// <summary>A pod that is younger than the pending resize has already remounted the volume.</summary>
+    /// <summary>Whether restarting the member's pod can complete the expansion of its file system. A restart cannot
+    /// help if the pod was created after the resize became pending, because that pod has already remounted the
+    /// volume.</summary>
     private static bool CanRemountHelp(MemberContext member) =>
         member is { Volume: { AwaitsRestart: true } volume, Pod: { } pod } &&
         (volume.ResizePendingSince is null || pod.CreatedAt <= volume.ResizePendingSince);
