@@ -3,8 +3,8 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Clusters.Model;
 
-/// <summary>A moment in an archive, as <c>kv-node archive restore</c> takes it. Without a time, revision or key, it is
-/// the latest.</summary>
+/// <summary>The point in an archive's history up to which <c>kv-node archive restore</c> restores. If no time, revision
+/// or deleted key is set, the command restores the latest state.</summary>
 public sealed record ArchiveTarget
 {
     public string? Time { get; init; }
@@ -23,8 +23,8 @@ public sealed record ArchiveTarget
         Timeline = moment.Timeline?.ToString(CultureInfo.InvariantCulture),
     };
 
-    /// <summary>The flags for the container. Dollar signs are escaped: Kubernetes would expand <c>$(NAME)</c> in a key,
-    /// and an error message could then reveal a Secret.</summary>
+    /// <summary>Returns the command-line flags that select this point. Dollar signs are escaped, because Kubernetes
+    /// would otherwise expand <c>$(NAME)</c> in a key, and an error message could then reveal a Secret.</summary>
     public IEnumerable<string> Flags() => new (string Flag, string? Value)[]
         {
             ("to-time", Time), ("to-revision", Revision), ("before-deletion-of", DeletedKey), ("timeline", Timeline),

@@ -1,40 +1,5 @@
 namespace Kv.Operator.Clusters.Model;
 
-/// <summary>Why the operator is blocked until a user intervenes or conditions change. Each value is a condition reason
-/// and is documented in docs/troubleshooting.md.</summary>
-public enum BlockReason
-{
-    InvalidSpec,
-    ForeignObject,
-    CertManagerMissing,
-    NotAllowed,
-    AccessDenied,
-    UnexpectedMembers,
-    DataLost,
-    QuorumLost,
-    QuorumAtRisk,
-    RolloutStalled,
-    StoreFull,
-    Corrupt,
-    RestoreFailed,
-    RecoveryRefused,
-    RecoveryFailed,
-    UnsupportedVersion,
-    UnexpectedVersion,
-    MembersChanged,
-    UpgradeSnapshotFailed,
-    EtcdUnreachable,
-    EtcdUntrusted,
-    EtcdUnsupported,
-    EtcdIsAnother,
-    EtcdMismatch,
-    ResumeUncertain,
-    TlsChangeRefused,
-    HibernationBlocked,
-    Sealed,
-    Replaced,
-}
-
 /// <summary>How a member's process starts.</summary>
 public enum PodStart
 {
@@ -52,7 +17,8 @@ public enum PodStart
     /// <summary>Back up the data, then start as the only member (--force-new-cluster).</summary>
     Survive,
 
-    /// <summary>Start as the only member of a restored cluster, from a prepared or an old volume.</summary>
+    /// <summary>Start as the first and only member of a restored cluster. The volume was either filled by a KvRestore,
+    /// or kept from before an earlier recovery.</summary>
     Succeed,
 }
 
@@ -89,7 +55,7 @@ public abstract record ClusterAction(string Why)
 
     public sealed record RemoveFinalizer(string Why) : ClusterAction(Why);
 
-    // Actions that only update the record.
+    // The following actions only update the record in the KvCluster's status.
 
     public sealed record RecordClusterId(ulong ClusterId, string Why) : ClusterAction(Why)
     {
@@ -97,14 +63,16 @@ public abstract record ClusterAction(string Why)
             record with { ClusterId = ClusterId };
     }
 
-    /// <summary>Clears the record, so that it is rebuilt from restored volumes.</summary>
+    /// <summary>Clears the cluster ID and the members from the record, so that later passes rebuild the record from the
+    /// volumes that were restored.</summary>
     public sealed record ForgetCluster(string Why) : ClusterAction(Why)
     {
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) => record.WithoutCluster();
     }
 
-    /// <summary>Gives up the stopped members of a former source. That counts as a recovery, whose number their volumes
-    /// get, so a KvRestore can return to them.</summary>
+    /// <summary>Turns a stopped cluster, which was the source of a standby, into a standby itself by dropping its
+    /// members from the record. This change is recorded as a recovery. The members' volumes get that recovery's number,
+    /// so that a KvRestore can return to them.</summary>
     public sealed record BecomeStandby(int Recovery, string Why) : ClusterAction(Why)
     {
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
@@ -129,7 +97,8 @@ public abstract record ClusterAction(string Why)
 
     public sealed record Join(string Member, int Serial, bool IsSeed, string Why) : ClusterAction(Why)
     {
-        /// <summary>The template that the member tries; null for the newest that has served.</summary>
+        /// <summary>The hash of the pod template that the new member tries. If this is null, the member gets the newest
+        /// template with which a member has already served.</summary>
         internal string? RollsTo { get; init; }
 
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now)
@@ -143,7 +112,8 @@ public abstract record ClusterAction(string Why)
         }
     }
 
-    /// <summary>Restores a member that is missing from the record.</summary>
+    /// <summary>Adds an existing member back to the record, because the record in the status lacks that
+    /// member.</summary>
     public sealed record RebuildStatus(string Member, int Serial, MemberPhase Phase, string Why) : ClusterAction(Why)
     {
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
@@ -176,11 +146,12 @@ public abstract record ClusterAction(string Why)
 
     public sealed record AdvanceRecovery(RecoveryStep Step, string Why) : ClusterAction(Why)
     {
-        /// <summary>The ID of the restored cluster, in the step that learns it.</summary>
+        /// <summary>The ID of the restored cluster. It is set only in the step that learns the ID, and is 0 in all
+        /// other steps.</summary>
         internal ulong NewClusterId { get; init; }
 
-        /// <summary>The record of the restored cluster's first member, in the step that gives up the old ones.
-        /// </summary>
+        /// <summary>The record of the restored cluster's first member. It is set only in the step that replaces the old
+        /// members with this member, and is null in all other steps.</summary>
         internal MemberRecord? Successor { get; init; }
 
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now)
@@ -188,41 +159,56 @@ public abstract record ClusterAction(string Why)
             RecoveryRecord recovery = record.Recovery!;
             ulong id = NewClusterId != 0 ? NewClusterId : recovery.NewClusterId;
             ClusterRecord next = record with { Recovery = recovery with { Step = Step, NewClusterId = id } };
-            return Step switch
+            switch (Step)
             {
-                // The survivor becomes a regular voter, regardless of its previous phase.
-                RecoveryStep.Forcing => next.ExpectingChange().Change(
-                    recovery.Member,
-                    member => member with { Phase = MemberPhase.Ready, Cause = null, Since = now, Reason = Why }),
+                case RecoveryStep.Forcing:
+                    // The surviving member becomes a regular voter, regardless of its previous phase.
+                    return next.ExpectingChange().Change(
+                        recovery.Member,
+                        member => member with { Phase = MemberPhase.Ready, Cause = null, Since = now, Reason = Why });
 
-                // Without a prepared volume, the ID is cleared so that a new cluster can form.
-                RecoveryStep.Seeding when recovery.Member.Length == 0 => next with { ClusterId = 0 },
-                _ => Successor is { } first ? next.ExpectingChange() with { ClusterId = id, Members = [first] } : next,
-            };
+                case RecoveryStep.Seeding when recovery.Member.Length == 0:
+                    // No volume has been filled with the restored data, so a new cluster must form. A cluster may form
+                    // only while its recorded ID is 0.
+                    return next with { ClusterId = 0 };
+
+                default:
+                    if (Successor is null)
+                        return next;
+                    return next.ExpectingChange() with { ClusterId = id, Members = [Successor] };
+            }
         }
     }
 
     public sealed record EndRecovery(string Why) : ClusterAction(Why)
     {
-        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
-            record.Recovery is not { } recovery ? record : record with
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now)
+        {
+            if (record.Recovery is not { } recovery)
+                return record;
+
+            bool isRestored = recovery.Step == RecoveryStep.Ending;
+            long newRevision = isRestored && recovery.NewRevision > 0
+                ? recovery.NewRevision
+                : Math.Max(recovery.NewRevision, record.LastRecovery?.NewRevision ?? 0);
+            return record with
             {
                 Recovery = null,
                 LastRecovery = new PastRecovery(recovery.Request, recovery.Number)
                 {
                     RestoreUid = recovery.RestoreUid,
-                    IsRestored = recovery.Step == RecoveryStep.Ending,
-                    NewRevision = recovery is { Step: RecoveryStep.Ending, NewRevision: > 0 }
-                        ? recovery.NewRevision
-                        : Math.Max(recovery.NewRevision, record.LastRecovery?.NewRevision ?? 0),
+                    IsRestored = isRestored,
+                    NewRevision = newRevision,
                     StartedAt = recovery.StartedAt,
                     EndedAt = now,
                     Outcome = Why,
                 },
 
-                // The members were stopped on purpose, which must not count towards their repair.
+                // The recovery stopped the members on purpose. Their downtime is cleared, so that it does not count
+                // towards the timeouts after which the operator restarts or replaces a member.
                 Members = [.. record.Members.Select(member => member with { SilentSince = null })],
             };
+        }
     }
 
     /// <summary>Records that the pre-upgrade snapshot has been verified.</summary>
@@ -234,7 +220,7 @@ public abstract record ClusterAction(string Why)
         };
     }
 
-    /// <summary>Records that the upgrade from this image proceeds without a snapshot.</summary>
+    /// <summary>Records that the upgrade away from the image <c>From</c> proceeds without a snapshot.</summary>
     public sealed record SkipSnapshot(string From, string Why) : ClusterAction(Why)
     {
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) => record with
@@ -251,14 +237,15 @@ public abstract record ClusterAction(string Why)
 
     public sealed record SwitchTls(TlsPort Port, TlsState State, string Why) : ClusterAction(Why)
     {
-        /// <summary>Whether a change of issuer ends, so that no pod mounts its Secret any more.</summary>
+        /// <summary>Whether this action is the last step of a change of certificate issuer. No pod mounts the temporary
+        /// Secret of that change (the bridge) any more, so the action also deletes that Secret.</summary>
         public bool DropsBridge { get; init; }
 
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
             record with { Tls = record.Tls!.Value.With(Port, State) };
     }
 
-    // Actions on Kubernetes objects.
+    // The following actions change Kubernetes objects.
 
     /// <summary>Requests the snapshot that precedes hibernation.</summary>
     public sealed record TakeLastSnapshot(string Name, DateTimeOffset At, string Why) : ClusterAction(Why)
@@ -278,17 +265,21 @@ public abstract record ClusterAction(string Why)
     /// <summary>Deletes a pending KvSnapshot whose destination no longer matches the spec.</summary>
     public sealed record DropSnapshot(string Name, string Uid, string Version, string Why) : ClusterAction(Why);
 
-    /// <summary>Removes an annotation of the cluster, unless its value has changed.</summary>
+    /// <summary>Removes an annotation that holds a user's request from the KvCluster. The annotation stays if its value
+    /// is no longer <c>Request</c>.</summary>
     public sealed record DropRequest(string Request, string Why) : ClusterAction(Why)
     {
         public string Annotation { get; init; } = Api.Names.Recover;
     }
 
-    /// <summary>Fences a volume: it is retained but no longer belongs to a member.</summary>
-    /// <param name="Recovery">The number of the recovery; 0 for a copied volume that was not chosen.</param>
+    /// <summary>Takes a volume out of use ("fences" it). The claim is kept, but no longer belongs to a
+    /// member.</summary>
+    /// <param name="Recovery">The number of the recovery that fences the volume. It is 0 if the volume is one of
+    /// several copied volumes, and another copy was chosen as the source of the data.</param>
     public sealed record FenceVolume(string Member, string Uid, int Recovery, string Why) : ClusterAction(Why);
 
-    /// <summary>Makes a fenced claim the volume of a restored cluster's first member.</summary>
+    /// <summary>Puts a claim that was kept out of use (fenced) into use, as the volume of a restored cluster's first
+    /// member.</summary>
     public sealed record UseVolume(string Member, string Uid, ulong ClusterId, string Why) : ClusterAction(Why);
 
     public sealed record CreateVolume(string Member, string Why) : ClusterAction(Why);
@@ -309,19 +300,22 @@ public abstract record ClusterAction(string Why)
         internal AvoidedPlaces? Avoids { get; init; }
     }
 
-    /// <summary>Makes a copied claim the volume of a new cluster's first member.</summary>
+    /// <summary>Makes a claim whose data was copied from another cluster's volume the volume of a new cluster's first
+    /// member.</summary>
     public sealed record TakeCopy(string Member, string Uid, ulong OriginalId, string Why) : ClusterAction(Why)
     {
         public long Revision { get; init; }
 
-        /// <summary>A copy must not join the etcd cluster that its original has adopted.</summary>
+        /// <summary>Whether the action also records the adoption of etcd as finished. A cluster that starts from a copy
+        /// must not join the etcd cluster that the original KvCluster has adopted.</summary>
         public bool EndsAdoption { get; init; }
 
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
             EndsAdoption ? record with { AdoptedAt = record.AdoptedAt ?? now } : record;
     }
 
-    /// <summary>Takes over a restored pod that runs on its member's own volume.</summary>
+    /// <summary>Makes this KvCluster the owner of a pod that a backup tool has restored, and that runs on its member's
+    /// own volume.</summary>
     public sealed record AdoptPod(string Member, string Uid, string Why) : ClusterAction(Why);
 
     public sealed record DeleteVolume(string Member, string Uid, string Version, string Why) : ClusterAction(Why);
@@ -329,7 +323,8 @@ public abstract record ClusterAction(string Why)
     public sealed record CreatePod(string Member, PodStart Start, string InitialCluster, string Why)
         : ClusterAction(Why)
     {
-        /// <summary>Where the pod must not run; null unless the member is new.</summary>
+        /// <summary>The nodes and zones in which the pod must not run. Only a new member has such a restriction;
+        /// otherwise this is null.</summary>
         public AvoidedPlaces? Avoids { get; init; }
     }
 
@@ -339,16 +334,22 @@ public abstract record ClusterAction(string Why)
     /// <summary>Deletes a pod that is no longer needed or is not serving.</summary>
     public sealed record DeletePod(string Member, string Uid, string Version, string Why) : ClusterAction(Why)
     {
-        /// <summary>The member's next <see cref="MemberRecord.RolledTo"/>; null to leave it.</summary>
+        /// <summary>The template hash to save as the member's <see cref="MemberRecord.RolledTo"/>. If this is null, the
+        /// saved hash stays as it is.</summary>
         internal string? RollsTo { get; init; }
 
-        /// <summary>Set if the member goes back to the template with which it last served.</summary>
+        /// <summary>The failed rollout to record, if the pod is deleted so that the member returns to the template with
+        /// which it last served. It is null for any other deletion.</summary>
         internal FailedRollout? Failure { get; init; }
 
-        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
-            Failure is not null ? record.Failing(Member, Failure)
-            : RollsTo is not null ? record.Rolling(Member, RollsTo)
-            : record;
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now)
+        {
+            if (Failure is not null)
+                return record.Failing(Member, Failure);
+            if (RollsTo is not null)
+                return record.Rolling(Member, RollsTo);
+            return record;
+        }
     }
 
     /// <summary>Deletes a pod so that it is recreated. A dry run first checks that the API server would accept the new
@@ -365,12 +366,16 @@ public abstract record ClusterAction(string Why)
         /// <summary>The membership before the restart.</summary>
         public string MembersNow { get; init; } = "";
 
-        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) => RollsTo.Length == 0
-            ? record
-            : record.Rolling(Member, RollsTo) with
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now)
+        {
+            bool isPartOfRollout = RollsTo.Length > 0;
+            if (!isPartOfRollout)
+                return record;
+            return record.Rolling(Member, RollsTo) with
             {
                 MembersBeforeRoll = ClusterRecord.FormatRoll(RollsTo, MembersNow),
             };
+        }
 
         /// <summary>Counts the restart only after it has happened, because too many restarts get a member replaced.
         /// </summary>
@@ -379,12 +384,12 @@ public abstract record ClusterAction(string Why)
             : record;
     }
 
-    // Actions that call the cluster's etcd API.
+    // The following actions call the cluster's etcd API.
 
     public sealed record AddLearner(string Member, string Why) : ClusterAction(Why)
     {
-        /// <summary>The learner's catch-up deadline starts now, regardless of how long it waited to be added.
-        /// </summary>
+        /// <summary>Resets the time from which the learner's deadline for catching up is measured, so that the time it
+        /// has waited to be added does not count.</summary>
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
             record.ExpectingChange().Change(Member, member => member with { Since = now });
     }
@@ -401,7 +406,8 @@ public abstract record ClusterAction(string Why)
             record.ExpectingChange();
     }
 
-    /// <summary>Gives a member the peer URL with the scheme that is now in use.</summary>
+    /// <summary>Updates a member's peer URL in the member list, so that the URL has the scheme (http or https) that the
+    /// peers now use.</summary>
     public sealed record UpdatePeerUrl(string Member, ulong Id, string Why) : ClusterAction(Why);
 
     public sealed record MoveLeader(string From, string To, ulong ToId, string Why) : ClusterAction(Why);
@@ -422,7 +428,8 @@ public abstract record ClusterAction(string Why)
             record.Change(Member, member => member with { DefragmentedAt = now });
     }
 
-    /// <summary>Lifts the seal under which a promoted standby has started.</summary>
+    /// <summary>Lets a promoted standby accept writes, by lifting the seal (a ban on all writes) under which it
+    /// started.</summary>
     public sealed record LiftSeal(string Id, string Why) : ClusterAction(Why);
 
     public sealed record Disarm(ulong MemberId, AlarmKind Kind, string Why) : ClusterAction(Why);

@@ -16,13 +16,15 @@ public sealed record ClusterRecord
     /// <summary>When the operator last compacted because a database was full.</summary>
     public DateTimeOffset? CompactedAt { get; init; }
 
-    /// <summary>The store's revision at that compaction.</summary>
+    /// <summary>The store's revision when the operator last compacted a full database.</summary>
     public long CompactedRevision { get; init; }
 
-    /// <summary>Since when a failed member's replacement has been outstanding.</summary>
+    /// <summary>Since when a failed member has been waiting for its replacement; null if no replacement is
+    /// outstanding.</summary>
     public DateTimeOffset? ReplacingSince { get; init; }
 
-    /// <summary>When the operator last cancelled a move to a better node.</summary>
+    /// <summary>When the operator last cancelled an attempt to move a member to a better Kubernetes node; null if it
+    /// never has.</summary>
     public DateTimeOffset? MoveFailedAt { get; init; }
 
     /// <summary>Since when fewer than a quorum of voters are known to be healthy.</summary>
@@ -33,11 +35,13 @@ public sealed record ClusterRecord
 
     public PastRecovery? LastRecovery { get; init; }
 
-    /// <summary>When the last original member of the adopted etcd cluster was found to have left.</summary>
+    /// <summary>When the operator saw that the last original member of an adopted etcd cluster had left. It is null
+    /// while the adoption is in progress, or if there was none.</summary>
     public DateTimeOffset? AdoptedAt { get; init; }
 
-    /// <summary>The template hash and the member IDs at the last restart of a rolling update. Empty if there was none,
-    /// or if the operator has changed the membership since.</summary>
+    /// <summary>The template hash and the member IDs at the last restart of a rolling update, which allow the operator
+    /// to notice an unexpected change of the membership. The text is empty if there was no such restart, or if the
+    /// operator itself has changed the membership since.</summary>
     public string MembersBeforeRoll { get; init; } = "";
 
     public FailedRollout? FailedRollout { get; init; }
@@ -45,10 +49,12 @@ public sealed record ClusterRecord
     /// <summary>The snapshot for the current upgrade; null if there is no upgrade, or if it has not started.</summary>
     public UpgradeSnapshot? UpgradeSnapshot { get; init; }
 
-    /// <summary>Null until the cluster has formed.</summary>
+    /// <summary>The TLS state that the client and peer ports have reached. It is null until the cluster has
+    /// formed.</summary>
     public TlsRecord? Tls { get; init; }
 
-    /// <summary>Null while the cluster is awake.</summary>
+    /// <summary>The progress of hibernation, in which all members are stopped on purpose. It is null while the cluster
+    /// runs normally.</summary>
     public HibernationRecord? Hibernation { get; init; }
 
     /// <summary>The ID that the cluster had when it last became a standby; 0 if it never has.</summary>
@@ -64,7 +70,8 @@ public sealed record ClusterRecord
             : [.. Members.Select(member => member.Name == changed.Name ? changed : member)],
     };
 
-    /// <summary>What outlives the members and their ID.</summary>
+    /// <summary>Returns a record without the cluster ID and the members. Only the fields that must outlive them are
+    /// kept, such as the counter for member names.</summary>
     public ClusterRecord WithoutCluster() =>
         new() { NextSerial = NextSerial, AdoptedAt = AdoptedAt, LastRecovery = LastRecovery, SetAside = SetAside };
 
@@ -75,7 +82,8 @@ public sealed record ClusterRecord
     public ClusterRecord Change(string name, Func<MemberRecord, MemberRecord> change) =>
         Find(name) is { } member ? With(change(member)) : this;
 
-    /// <summary>Changes a member's phase. A moving member that returns to Ready marks its move as failed.</summary>
+    /// <summary>Changes a member's phase. If a member that was being moved to another node returns to Ready, the move
+    /// has been cancelled, and the time is saved in <see cref="MoveFailedAt"/>.</summary>
     public ClusterRecord Enter(ClusterAction.EnterPhase enter, DateTimeOffset now)
     {
         bool isCancelled = enter.Phase == MemberPhase.Ready && Find(enter.Member)?.Cause == ReplacementCause.Placement;
@@ -85,14 +93,16 @@ public sealed record ClusterRecord
         return isCancelled ? changed with { MoveFailedAt = now } : changed;
     }
 
-    /// <summary>Gives a member a template. If that has failed before, this is another attempt.</summary>
+    /// <summary>Records that a rollout gives this pod template to the named member. If the template has failed before,
+    /// the time of that failure is cleared, which shows that another attempt is in progress.</summary>
     public ClusterRecord Rolling(string name, string template) =>
         Change(name, member => member with { RolledTo = template }) with
         {
             FailedRollout = FailedRollout?.Template == template ? FailedRollout with { At = null } : FailedRollout,
         };
 
-    /// <summary>Takes a template back from a member, and ends the rollout.</summary>
+    /// <summary>Records that a rollout has failed on the named member. The member loses the template that the rollout
+    /// gave it, and the rollout ends.</summary>
     public ClusterRecord Failing(string name, FailedRollout failure) =>
         Rolling(name, "") with { FailedRollout = failure, MembersBeforeRoll = "" };
 

@@ -25,12 +25,14 @@ public sealed record DesiredCluster
 
     public string? StorageClass { get; init; }
 
-    /// <summary>The ID of the deleted cluster to resume; 0 if the spec names none.</summary>
+    /// <summary>The ID of a deleted cluster whose retained volumes this cluster is to start from. It is 0 if
+    /// spec.storage.resumeFrom names no ID.</summary>
     public ulong ResumeFrom { get; init; }
 
     public bool IgnoresOldVolumes { get; init; }
 
-    /// <summary>Whether any volumes with the members' names count as copies to start from.</summary>
+    /// <summary>Whether spec.storage.resumeFrom asks to treat existing claims with the members' names as copies of
+    /// another cluster's volumes, and to start from their data.</summary>
     public bool TakesCopies { get; init; }
 
     /// <summary>Whether the spec names a source for the initial data.</summary>
@@ -38,19 +40,24 @@ public sealed record DesiredCluster
 
     public bool IsStandby { get; init; }
 
-    /// <summary>The cluster whose volumes a standby keeps, but does not use; 0 for none.</summary>
+    /// <summary>The cluster ID in spec.standby.setAside. The standby keeps the volumes of that former cluster, but does
+    /// not use them. The value is 0 if the spec names no ID.</summary>
     public ulong SetAside { get; init; }
 
-    /// <summary>The ID of the seal that the cluster has or is getting; null for none.</summary>
+    /// <summary>The ID of the seal (a ban on all writes) that the cluster has or is about to get; null if there is no
+    /// such seal.</summary>
     public string? Seal { get; init; }
 
-    /// <summary>Null unless the archive says that a standby has taken over.</summary>
+    /// <summary>The notice in this cluster's archive which says that a standby has been promoted to replace this
+    /// cluster; null if there is no such notice.</summary>
     public SeenSourceNotice? SourceNotice { get; init; }
 
-    /// <summary>Whether the members hibernate because of that, although spec.hibernated does not ask for it.</summary>
+    /// <summary>Whether the members must stop because a promoted standby has replaced this cluster, although
+    /// spec.hibernated does not ask for that.</summary>
     public bool StopsItself { get; init; }
 
-    /// <summary>Whether a cluster that no longer serves is to give up its members, and become a standby.</summary>
+    /// <summary>Whether this cluster, which no longer serves clients, must drop its members and become a
+    /// standby.</summary>
     public bool BecomesStandby { get; init; }
 
     /// <summary>Whether the operator may move members so that fewer share a node.</summary>
@@ -67,19 +74,22 @@ public sealed record DesiredCluster
     /// <summary>Whether the members must stop, because of spec.hibernated or <see cref="StopsItself"/>.</summary>
     public bool IsHibernated { get; init; }
 
-    /// <summary>Why no snapshot precedes hibernation; null if one does.</summary>
+    /// <summary>The reason why the operator takes no snapshot before it stops the members for hibernation; null if it
+    /// takes a snapshot.</summary>
     public string? WhyNoLastSnapshot { get; init; }
 
-    /// <summary>What the spec asks of each port.</summary>
+    /// <summary>The TLS settings that the spec asks for, with one entry for each port.</summary>
     public IReadOnlyList<DesiredTls> Tls { get; init; } = [];
 
-    /// <summary>The state that <see cref="Template"/> was built for.</summary>
+    /// <summary>The TLS state of the ports for which the pod template hash in <see cref="Template"/> was
+    /// computed.</summary>
     public TlsRecord TlsOfTemplate { get; init; }
 
     /// <summary>When the next rollout window opens; null if a rollout may begin now.</summary>
     public DateTimeOffset? NextWindow { get; init; }
 
-    /// <summary>The member that is to become the leader, if any.</summary>
+    /// <summary>The name of the member that a user has asked to become the leader; null if there is no such
+    /// request.</summary>
     public string? LeaderRequest { get; init; }
 
     public bool IsDeleting { get; init; }
@@ -93,7 +103,8 @@ public sealed record DesiredCluster
     /// <summary>A member is defragmented once that would free this many bytes; 0 disables it.</summary>
     public long DefragmentFromBytes { get; init; }
 
-    /// <summary>The recover annotation, if any.</summary>
+    /// <summary>The KvCluster's recover annotation, with which a user requests a restore; null if the annotation is not
+    /// set.</summary>
     public AnnotatedRequest? Request { get; init; }
 
     /// <summary>The release or etcd version in the image's tag; null if the tag is neither, or if version checks are
@@ -112,21 +123,29 @@ public sealed record DesiredCluster
     /// <summary>Whether to remove the original etcd members once the new members have joined.</summary>
     public bool IsAdoptionFinal { get; init; }
 
-    /// <summary>A spec error that blocks everything, because no valid spec is known.</summary>
+    /// <summary>The error in the spec, if the operator knows no earlier valid spec to fall back on. Such an error
+    /// blocks all work on the cluster. This is null in every other case.</summary>
     public string? Problem { get; init; }
 
-    /// <summary>Why the last valid spec is in force instead of the present one; null if it is not.</summary>
+    /// <summary>The reason why the operator refuses the present spec and uses the last valid settings instead; null if
+    /// the present spec is in force.</summary>
     public string? Refusal { get; init; }
 
     public PlanTimeouts Times { get; init; } = new();
 
-    /// <summary>Member numbers only increase, so a replacement never reuses a name.</summary>
+    /// <summary>Returns the name of the member with this number. Member numbers only increase, so a replacement never
+    /// reuses a name.</summary>
     public string MemberName(int serial) => $"{Name}-{serial}";
 
     /// <summary>The number in a member's name; -1 if the name does not belong to this cluster.</summary>
-    public int SerialOf(string member) =>
-        member.StartsWith(Name + "-", StringComparison.Ordinal) &&
-        int.TryParse(member.AsSpan(Name.Length + 1), out int serial) && MemberName(serial) == member
-            ? serial
-            : -1;
+    public int SerialOf(string member)
+    {
+        if (!member.StartsWith(Name + "-", StringComparison.Ordinal))
+            return -1;
+        if (!int.TryParse(member.AsSpan(Name.Length + 1), out int serial))
+            return -1;
+
+        // Building the name again rejects other spellings of the number, such as one with a leading zero.
+        return MemberName(serial) == member ? serial : -1;
+    }
 }

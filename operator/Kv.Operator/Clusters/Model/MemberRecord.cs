@@ -3,35 +3,38 @@ namespace Kv.Operator.Clusters.Model;
 /// <summary>The lifecycle phase of a member.</summary>
 public enum MemberPhase
 {
-    /// <summary>Being added; not yet known to be a voter.</summary>
+    /// <summary>The member is being added, and is not yet known to be a voter.</summary>
     Joining,
 
-    /// <summary>Has joined as a voter and is meant to stay.</summary>
+    /// <summary>The member has joined as a voter, and is meant to stay.</summary>
     Ready,
 
-    /// <summary>Being removed by a scale-down, whether healthy or not.</summary>
+    /// <summary>A scale-down is removing the member, whether it is healthy or not.</summary>
     Leaving,
 
-    /// <summary>A new member takes its place. A member that still serves is removed only after that.</summary>
+    /// <summary>A new member is taking this member's place. If this member still serves, it is removed only after the
+    /// new member has joined.</summary>
     Replacing,
 }
 
 /// <summary>Why a member is being replaced. This decides what happens to its volume.</summary>
 public enum ReplacementCause
 {
-    /// <summary>Its data is damaged or lost. The volume is deleted once the replacement votes.</summary>
+    /// <summary>The member's data is damaged or lost. Its volume is deleted once the replacement is a voter.</summary>
     BadData,
 
-    /// <summary>It does not serve, but its data may be intact. The volume is retained.</summary>
+    /// <summary>The member does not serve, but its data may be intact, so its volume is retained.</summary>
     Unhealthy,
 
-    /// <summary>It never became a voter, so its volume holds nothing that the voters lack.</summary>
+    /// <summary>The member never became a voter, so its volume holds nothing that the voters lack.</summary>
     JoinAborted,
 
-    /// <summary>It shares a node or zone with too many members. It stays if the move fails.</summary>
+    /// <summary>The member is being moved, because it shares a node or zone with too many other members. If the move
+    /// fails, the member stays in the cluster.</summary>
     Placement,
 
-    /// <summary>Its data differs from the others', who may be the wrong ones. The volume is retained.</summary>
+    /// <summary>The member's data differs from that of the other members. Its volume is retained, because the other
+    /// members may be the ones with the wrong data.</summary>
     Outvoted,
 }
 
@@ -40,8 +43,8 @@ public sealed record MemberRecord(string Name, int Serial)
 {
     public MemberPhase Phase { get; init; }
 
-    /// <summary>Null unless the phase is <see cref="MemberPhase.Replacing"/>. Earlier operators did not record it.
-    /// </summary>
+    /// <summary>Why the member is being replaced. This is null unless the phase is <see cref="MemberPhase.Replacing"/>,
+    /// and also if an earlier release of the operator, which recorded no cause, began the replacement.</summary>
     public ReplacementCause? Cause { get; init; }
 
     /// <summary>When the member entered its current phase.</summary>
@@ -58,14 +61,15 @@ public sealed record MemberRecord(string Name, int Serial)
 
     public DateTimeOffset? RestartedAt { get; init; }
 
-    /// <summary>The template hash that a rollout has given to the member. If it fails afterwards, the template is
-    /// the suspect rather than the member.</summary>
+    /// <summary>The hash of the pod template that a rollout has given to the member; empty if there is none. If the
+    /// member fails afterwards, the operator suspects the template rather than the member.</summary>
     public string RolledTo { get; init; } = "";
 
     /// <summary>The template hash with which the member last served; empty if that is unknown.</summary>
     public string Served { get; init; } = "";
 
-    /// <summary>Since when it has not served, although its pod is on a node that is up.</summary>
+    /// <summary>Since when the member has failed to serve although its pod is on a Kubernetes node that is up; null if
+    /// the member is not failing in that way.</summary>
     public DateTimeOffset? FailingSince { get; init; }
 
     public DateTimeOffset? DefragmentedAt { get; init; }

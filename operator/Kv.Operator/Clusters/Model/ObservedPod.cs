@@ -31,11 +31,13 @@ public sealed record ObservedPod(string Member, string Uid, string Version)
     /// <summary>Whether a backup tool is still filling the pod's volume.</summary>
     public bool IsBeingRestored { get; init; }
 
-    /// <summary>When its init container finished turning old data into a new cluster's, or the maximum while its first
-    /// attempt runs; otherwise null.</summary>
+    /// <summary>When the pod's init container finished converting another cluster's data into that of a new cluster.
+    /// The value is <see cref="DateTimeOffset.MaxValue"/> while the container's first attempt is running, and null in
+    /// all other cases.</summary>
     public DateTimeOffset? DetachedAt { get; init; }
 
-    /// <summary>Null unless the pod only inspects its volume.</summary>
+    /// <summary>The progress of the inspection, if this pod only reports what its volume holds; null if the pod runs a
+    /// member.</summary>
     public VolumeInspection? Inspection { get; init; }
 
     public required string Template { get; init; }
@@ -68,25 +70,30 @@ public sealed record ObservedPod(string Member, string Uid, string Version)
     /// <summary>Recent restarts of the kv-node container since the pod was last ready.</summary>
     public int Crashes { get; init; }
 
-    /// <summary>Whether something other than its data explains why it fails, such as memory or a sidecar.</summary>
+    /// <summary>Whether the pod's failure has a known cause other than the member's data, such as a lack of memory or a
+    /// failing sidecar.</summary>
     public bool HasExternalProblem { get; init; }
 
-    /// <summary>Whether the kubelet has yet to start kv-node. Such a pod says nothing about its data.</summary>
+    /// <summary>Whether the kubelet has yet to start kv-node. If such a pod is not ready, that is no evidence that the
+    /// member's data is bad.</summary>
     public bool AwaitsStart { get; init; }
 
     /// <summary>Whether the kubelet cannot get kv-node's image.</summary>
     public bool LacksImage { get; init; }
 
-    /// <summary>Whether it waits for an image, a Secret or a ConfigMap that the spec no longer names.</summary>
+    /// <summary>Whether the pod cannot start because it waits for an image, a Secret or a ConfigMap that only its old
+    /// settings name, and the present spec does not.</summary>
     public bool AwaitsDroppedObject { get; init; }
 
     /// <summary>Whether kv-node reports progress in opening or repairing its database, or in catching up.</summary>
     public bool IsAdvancing { get; init; }
 
-    /// <summary>Whether the member cannot start by itself: its repair waits, or has failed.</summary>
+    /// <summary>Whether damaged files keep the member from starting without help, because its own repair of them is
+    /// waiting or has failed.</summary>
     public bool HasDamagedFiles { get; init; }
 
-    /// <summary>When kv-node started; null if it does not run or has been restarted in this pod.</summary>
+    /// <summary>When kv-node started. This is null if kv-node is not running, or if its container has been restarted in
+    /// this pod.</summary>
     public DateTimeOffset? StartedAt { get; init; }
 
     /// <summary>Whether kv-node's last error says that its data is damaged or missing.</summary>
@@ -95,7 +102,8 @@ public sealed record ObservedPod(string Member, string Uid, string Version)
     /// <summary>Whether kv-node has exited because its volume has no room for a second database.</summary>
     public bool LacksRoomToRepair { get; init; }
 
-    /// <summary>Whether its snapshot transfers keep failing, on a volume that is too small for two databases.</summary>
+    /// <summary>Whether the member keeps failing to receive the leader's snapshot, and its volume is too small to hold
+    /// that snapshot beside the present database.</summary>
     public bool LacksRoomToCatchUp { get; init; }
 
     /// <summary>Whether a full volume was the reason for kv-node's last exit.</summary>
@@ -107,10 +115,12 @@ public sealed record ObservedPod(string Member, string Uid, string Version)
     /// <summary>The memory request of kv-node; 0 if it has none.</summary>
     public long MemoryRequestBytes { get; init; }
 
-    /// <summary>Since when its node, or the node that holds its volume, is down; null if it is not.</summary>
+    /// <summary>Since when the pod's Kubernetes node, or the node that holds the pod's volume, has been down; null if
+    /// that node is not down.</summary>
     public DateTimeOffset? NodeDownSince { get; init; }
 
-    /// <summary>Whether its node takes no new pods. Known only for a pod that is not ready.</summary>
+    /// <summary>Whether the pod's Kubernetes node is cordoned, and so accepts no new pods. The operator finds this out
+    /// only for a pod that is not ready.</summary>
     public bool IsNodeCordoned { get; init; }
 
     public PodProblem Problem { get; init; }
@@ -118,91 +128,11 @@ public sealed record ObservedPod(string Member, string Uid, string Version)
     /// <summary>The problem as described by Kubernetes.</summary>
     public string ProblemText { get; init; } = "";
 
-    /// <summary>What its client port accepts; null if it runs no member. Both modes that accept both look alike.
-    /// </summary>
+    /// <summary>The kinds of connections that the pod's client port accepts; null if the pod runs no member. The two
+    /// modes that accept both TLS and plain text cannot be distinguished from the pod.</summary>
     public TlsMode? ClientPort { get; init; }
 
     public TlsMode? PeerPort { get; init; }
 
     public TlsMode? ModeOf(TlsPort port) => port == TlsPort.Client ? ClientPort : PeerPort;
-}
-
-/// <summary>The observed PersistentVolumeClaim of a member.</summary>
-public sealed record ObservedVolume(string Member, string Uid, string Version)
-{
-    public bool IsOurs { get; init; } = true;
-
-    public bool IsTerminating { get; init; }
-
-    /// <summary>Whether the member's pods get the default memory request and limit.</summary>
-    public bool HasDefaultMemory { get; init; }
-
-    /// <summary>Whether the bound volume no longer exists, or is reachable only from a deleted node.</summary>
-    public bool IsLost { get; init; }
-
-    /// <summary>The ID of the cluster whose data the volume holds; 0 if it has not been marked.</summary>
-    public ulong MarkedFor { get; init; }
-
-    /// <summary>Whether the volume was kept after its member left, and now belongs to no member.</summary>
-    public bool IsRetained { get; init; }
-
-    public long RequestedBytes { get; init; }
-
-    public long CapacityBytes { get; init; }
-
-    /// <summary>Whether an expansion is waiting for the file system resize, which may need a remount.</summary>
-    public bool AwaitsRestart { get; init; }
-
-    /// <summary>The volume's problem as described by Kubernetes, if any.</summary>
-    public string ProblemText { get; init; } = "";
-
-    public DateTimeOffset? ResizePendingSince { get; init; }
-
-    /// <summary>Whether an earlier KvCluster of the same name left it behind.</summary>
-    public bool IsLeftOver { get; init; }
-
-    public VolumeOrigin Origin { get; init; }
-
-    /// <summary>Whether it was restored from a backup of a running cluster that had today's spec.bootstrap.</summary>
-    public bool IsRestoredWithSpec { get; init; }
-
-    /// <summary>The original's ID, from the choice of this copy until the new cluster has marked it; otherwise 0.
-    /// </summary>
-    public ulong CopyOf { get; init; }
-
-    public bool IsChosenCopy => IsOurs && !IsRetained && CopyOf != 0;
-
-    /// <summary>The revision that the inspection found on a chosen copy; 0 if it is not known.</summary>
-    public long CopiedRevision { get; init; }
-
-    /// <summary>The revision with which a cluster on this copy begins.</summary>
-    public long FloorAt(DateTimeOffset now) => RevisionFloor.Estimate(now, CopiedRevision);
-
-    /// <summary>Whether it was taken over from an earlier KvCluster.</summary>
-    public bool IsResumed { get; init; }
-
-    /// <summary>Whether its member is known to have been removed, or fenced by a recovery.</summary>
-    public bool IsStale { get; init; }
-
-    /// <summary>The number of the recovery that has fenced it; null if it is not fenced.</summary>
-    public int? FencedBy { get; init; }
-
-    /// <summary>The UID of the KvRestore that fills it; null once a member may have run on it.</summary>
-    public string? PreparedFor { get; init; }
-
-    /// <summary>The annotation that marks a standby's volume; null for any other volume.</summary>
-    public string? StandbyNote { get; init; }
-
-    public bool IsStandby => StandbyNote is not null;
-
-    /// <summary>The voters when its cluster was deleted; empty if they were not recorded.</summary>
-    public IReadOnlyList<string> Voters { get; init; } = [];
-
-    public string? StorageClass { get; init; }
-
-    /// <summary>The class that the spec named when it was created; null if none was recorded.</summary>
-    public string? RequestedClass { get; init; }
-
-    public bool HoldsOtherThan(ulong clusterId) =>
-        Origin == VolumeOrigin.Copy || (MarkedFor != 0 && MarkedFor != clusterId);
 }

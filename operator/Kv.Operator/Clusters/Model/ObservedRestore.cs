@@ -15,14 +15,16 @@ public sealed record ObservedRestore(RecoveryRecord Recovery, ulong ClusterId)
     /// used.</summary>
     public bool WantsBestSurvivor { get; init; }
 
-    /// <summary>Whether a person has named the new revision, and the plan warns that it may go back.</summary>
+    /// <summary>Whether a user has chosen the revision at which the restored cluster begins, and the restore's plan
+    /// warns that this revision may be lower than one that clients have already seen.</summary>
     public bool MayGoBack { get; init; }
 
     /// <summary>When the plan expires; null until the restore has a plan.</summary>
     public DateTimeOffset? ExpiresAt { get; init; }
 }
 
-/// <summary>The recover annotation, as far as the planner needs it. A KvRestore carries it out.</summary>
+/// <summary>The KvCluster's recover annotation, with which a user requests a restore. This type holds only what the
+/// planner needs, because a KvRestore carries out the request.</summary>
 public sealed record AnnotatedRequest(string Text)
 {
     /// <summary>Why the annotation has no effect; null if no problem is known.</summary>

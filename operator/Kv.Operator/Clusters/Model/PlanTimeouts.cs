@@ -7,8 +7,8 @@ public sealed record PlanTimeouts
     /// <summary>The polling interval while an operation is in progress.</summary>
     public TimeSpan Recheck { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>A member that does not serve for this long is restarted. The delay lets the kubelet try first.
-    /// </summary>
+    /// <summary>The operator restarts a member that has not served for this long. The delay gives the kubelet time to
+    /// restart the container first.</summary>
     public TimeSpan SilentBeforeRestart { get; init; } = TimeSpan.FromMinutes(2);
 
     /// <summary>The delay between a member's first and second restart. It doubles with each further restart.</summary>
@@ -28,22 +28,25 @@ public sealed record PlanTimeouts
     /// <summary>A rolling update stops if an updated pod is not healthy within this time.</summary>
     public TimeSpan RollDeadline { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>How long a pod must meet errors before its template is blamed. The kubelet tries twice meanwhile.
-    /// </summary>
+    /// <summary>How long a pod must keep failing before the operator blames the pod's template. The kubelet makes two
+    /// attempts in that time.</summary>
     public TimeSpan FailingBeforeChange { get; init; } = TimeSpan.FromSeconds(20);
 
-    /// <summary>How long a member must lack its image before an upgrade hurries. A registry may fail for a moment.
-    /// </summary>
+    /// <summary>How long a member must be unable to pull its image before a pending upgrade becomes urgent. The
+    /// operator then requests the pre-upgrade snapshot at once, or skips it if its Job cannot pull the image either.
+    /// The delay exists because a registry may fail for only a moment.</summary>
     public TimeSpan ImageMissingFor { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>The delay before a failed template is tried again. It grows fourfold with each attempt.</summary>
     public TimeSpan BetweenRollouts { get; init; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>The delay before a rollout asks the API server again for a pod that it has refused. It spans several
-    /// passes, so that the rules behind the rollout get their turn.</summary>
+    /// <summary>The delay before a rollout asks the API server again for a pod that the API server has refused. The
+    /// delay spans several reconcile passes, so that the planning rules that come after the rollout get their
+    /// turn.</summary>
     public TimeSpan BetweenRefusals { get; init; } = TimeSpan.FromSeconds(25);
 
-    /// <summary>The pause before a member whose old settings cannot work tries the failed new ones again.</summary>
+    /// <summary>The delay before a member tries new settings again that have failed, if it cannot return to its old
+    /// settings because they name something that no longer exists.</summary>
     public TimeSpan BetweenTriesWithoutWayBack { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>How long a restarted member must be ready before the next one is restarted.</summary>
@@ -55,10 +58,12 @@ public sealed record PlanTimeouts
     /// <summary>The interval between attempts to free space in a full database whose keys have not changed.</summary>
     public TimeSpan BetweenSpaceRecoveries { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>The shortest interval between compactions of a full database in which keys are deleted.</summary>
+    /// <summary>The shortest interval between compactions of a full database while clients are deleting keys from
+    /// it.</summary>
     public TimeSpan AfterDeletions { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long an unsafe placement must be stable before a member is moved. Allows for a drain.</summary>
+    /// <summary>How long an unsafe distribution of the members over nodes or zones must last before the operator moves
+    /// a member. The delay gives a node drain time to finish.</summary>
     public TimeSpan MoveAfter { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>A move is cancelled if its new pod has not started within this time.</summary>
@@ -76,18 +81,21 @@ public sealed record PlanTimeouts
     /// <summary>The minimum interval between defragmentations of one member.</summary>
     public TimeSpan BetweenDefragmentations { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>How long a member's node may be down before the member is replaced. Allows for a reboot.</summary>
+    /// <summary>How long a member's Kubernetes node may be down before the member is replaced. The delay gives the node
+    /// time to reboot.</summary>
     public TimeSpan NodeTimeout { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>How long pods and clients get to load a changed Secret, and how long clients must have stopped using
     /// TLS or plain text before it is refused.</summary>
     public TimeSpan TrustSettling { get; init; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>A cluster that has no quorum this long after its sleep is reported like any other.</summary>
+    /// <summary>How long a cluster may take to regain its quorum after hibernation. After this time, the missing quorum
+    /// is reported as it would be for any other cluster.</summary>
     public TimeSpan WakeDeadline { get; init; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>A restore gives the old cluster back if the new member has not started this long after the switch
-    /// began. A member that runs gets four times as long, to load a large database.</summary>
+    /// <summary>How long the restored cluster's first member may take to start, counted from when the restore began to
+    /// switch clusters. After this time, the restore brings the old cluster back. A member whose process is running
+    /// gets four times as long, so that it can load a large database.</summary>
     public TimeSpan SwitchDeadline { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <summary>How long the kubelet gets to expand a mounted file system before the pod is restarted.</summary>

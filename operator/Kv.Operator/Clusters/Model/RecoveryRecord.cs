@@ -15,11 +15,12 @@ public enum RecoverySource
 /// <summary>The steps of a recovery. Each is saved before it starts.</summary>
 public enum RecoveryStep
 {
-    /// <summary>All pods are stopped. No data is lost yet, and the request can still be withdrawn.</summary>
+    /// <summary>The operator stops all pods. No data is lost yet, and the user can still withdraw the
+    /// request.</summary>
     Fencing,
 
-    /// <summary>All claims except the survivor's are fenced, and the survivor starts with --force-new-cluster.
-    /// </summary>
+    /// <summary>The operator takes all claims out of use, except that of the surviving member that supplies the data.
+    /// That member starts with --force-new-cluster.</summary>
     Forcing,
 
     /// <summary>The survivor restarts without --force-new-cluster.</summary>
@@ -29,7 +30,7 @@ public enum RecoveryStep
     /// the request can still be withdrawn.</summary>
     Seeding,
 
-    /// <summary>The old claims are fenced, which abandons the old cluster.</summary>
+    /// <summary>The operator takes the old members' claims out of use, which abandons the old cluster.</summary>
     Clearing,
 
     /// <summary>The recovery annotation is removed.</summary>
@@ -46,35 +47,45 @@ public sealed record RecoveryRecord(string Request, int Number)
     /// <summary>The member whose volume has the data; empty if the data has yet to be fetched.</summary>
     public string Member { get; init; } = "";
 
-    /// <summary>The KvSnapshot; empty for any other source.</summary>
+    /// <summary>The name of the KvSnapshot to restore; empty if the data comes from another source.</summary>
     public string Snapshot { get; init; } = "";
 
-    /// <summary>The seal that a standby must match; null unless this is a switchover.</summary>
+    /// <summary>In a switchover, the ID of the seal that stopped the source's writes. The standby's data must match the
+    /// source's data at that seal. This is null for any other recovery.</summary>
     public string? Seal { get; init; }
 
-    /// <summary>Empty if an operator without KvRestores began the recovery.</summary>
+    /// <summary>The UID of the KvRestore that requested the recovery. It is empty if the recovery was begun by an
+    /// earlier release of the operator, which had no KvRestores.</summary>
     public string RestoreUid { get; init; } = "";
 
-    /// <summary>See <see cref="RevisionFloor"/>; 0 for none.</summary>
+    /// <summary>The revision at which the restored cluster begins (see <see cref="RevisionFloor"/>); 0 if the recovery
+    /// sets no such revision.</summary>
     public long NewRevision { get; init; }
 
-    /// <summary>The ID of the cluster on <see cref="Member"/>; 0 until that serves.</summary>
+    /// <summary>The ID of the restored cluster. It is 0 until the first member of that cluster, <see cref="Member"/>,
+    /// serves.</summary>
     public ulong NewClusterId { get; init; }
 
     public RecoveryStep Step { get; init; }
 
     public DateTimeOffset StartedAt { get; init; }
 
-    /// <summary>Members with lower numbers predate the recovery.</summary>
+    /// <summary>The first member number that belongs to the time after the recovery began. Members with lower numbers
+    /// existed before the recovery.</summary>
     public int FirstSerial { get; init; }
 
-    /// <summary>The member that runs beside the record until the new cluster serves; null if there is none.</summary>
-    public string? Successor() =>
-        Source != RecoverySource.Survivor && Member.Length > 0 && Step is RecoveryStep.Seeding or RecoveryStep.Clearing
-            ? Member
-            : null;
+    /// <summary>Returns the name of the restored cluster's first member, during the steps in which the recovery starts
+    /// that member and switches to it. Until that member serves, the record still lists the old members instead.
+    /// Returns null in other steps, if a surviving member supplies the data, or if no volume has the data
+    /// yet.</summary>
+    public string? Successor()
+    {
+        bool startsNewMember = Source != RecoverySource.Survivor && Member.Length > 0;
+        bool isSwitching = Step is RecoveryStep.Seeding or RecoveryStep.Clearing;
+        return startsNewMember && isSwitching ? Member : null;
+    }
 
-    /// <summary>Names where the data comes from, for a sentence.</summary>
+    /// <summary>Returns a phrase that names the source of the data, for use within a message to users.</summary>
     public string DescribeSource() => Source switch
     {
         RecoverySource.Survivor => $"the survivor {Member}",
@@ -90,7 +101,8 @@ public sealed record PastRecovery(string Request, int Number)
 {
     public string RestoreUid { get; init; } = "";
 
-    /// <summary>False if the cluster has kept its data, or an earlier operator ended the recovery.</summary>
+    /// <summary>Whether the recovery replaced the cluster's data. It is false if the cluster kept its data, and also if
+    /// an earlier release of the operator, which did not record this, ended the recovery.</summary>
     public bool IsRestored { get; init; }
 
     public long NewRevision { get; init; }

@@ -6,10 +6,11 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Clusters.Model;
 
-/// <summary>The parsed recover annotation, a short form of a KvRestore that carries its confirmation with it:
-/// <c>survivor=MEMBER,confirm=UID</c>, <c>snapshot=NAME,confirm=UID</c> or <c>archive=MOMENT,confirm=CLUSTER_ID</c>.
-/// Only the last may stop a cluster that has a quorum, and without a confirmation it is a dry run. A confirmed value
-/// works once, so <c>attempt=N</c> exists to make a new value.</summary>
+/// <summary>The parsed recover annotation of a KvCluster. The annotation is a short form of a KvRestore that includes
+/// its own confirmation: <c>survivor=MEMBER,confirm=UID</c>, <c>snapshot=NAME,confirm=UID</c> or
+/// <c>archive=MOMENT,confirm=CLUSTER_ID</c>. Only the archive form may stop a cluster that has a quorum, and that form
+/// is a dry run if it has no confirmation. The operator carries out each confirmed value only once, so a user adds
+/// <c>attempt=N</c> to repeat a request.</summary>
 /// <param name="Text">The annotation value.</param>
 public sealed record RecoveryRequest(string Text)
 {
@@ -17,15 +18,17 @@ public sealed record RecoveryRequest(string Text)
         "Use survivor=MEMBER,confirm=UID or snapshot=NAME,confirm=UID, where UID is metadata.uid of this KvCluster, " +
         "or archive=latest, archive=TIME, archive=REVISION or before-deletion-of=KEY";
 
-    /// <summary>Empty if the value is malformed.</summary>
+    /// <summary>The source of the data that the annotation names. No source is set if the annotation is
+    /// malformed.</summary>
     public RestoreOrigin From { get; private init; } = new();
 
-    /// <summary>Empty if the value has none.</summary>
+    /// <summary>The value after <c>confirm=</c> in the annotation; empty if the annotation has no such part.</summary>
     public string Confirmation { get; private init; } = "";
 
     public bool IsDryRun => From.Archive is not null && Confirmation.Length == 0;
 
-    /// <summary>Stands for the value in the cluster's status and in the name of its KvRestore.</summary>
+    /// <summary>A short hash of the annotation's text. It identifies the request in the cluster's status, and in the
+    /// name of the KvRestore that carries out the request.</summary>
     public string Hash => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Text)), 0, 6);
 
     private string? Malformation { get; init; }
@@ -38,12 +41,15 @@ public sealed record RecoveryRequest(string Text)
             return null;
         var request = new RecoveryRequest(text);
         var from = new RestoreOrigin();
-        (string confirmed, int? timeline) = ("", null);
+        string confirmation = "";
+        int? timeline = null;
         foreach (string part in text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
             int equals = part.IndexOf('=');
             string value = part[(equals + 1)..].Trim();
-            switch (equals > 0 && value.Length > 0 ? part[..equals].TrimEnd() : null)
+            bool hasKeyAndValue = equals > 0 && value.Length > 0;
+            string? key = hasKeyAndValue ? part[..equals].TrimEnd() : null;
+            switch (key)
             {
                 case "survivor" when from.Survivor is null:
                     from.Survivor = new SurvivorOrigin { Member = value };
@@ -60,8 +66,8 @@ public sealed record RecoveryRequest(string Text)
                 case "timeline" when timeline is null && int.TryParse(value, NumberStyles.None, null, out int number):
                     timeline = number;
                     break;
-                case "confirm" when confirmed.Length == 0:
-                    confirmed = value;
+                case "confirm" when confirmation.Length == 0:
+                    confirmation = value;
                     break;
                 case "attempt":
                     break;
@@ -71,22 +77,24 @@ public sealed record RecoveryRequest(string Text)
         }
 
         from.Archive?.Timeline = timeline;
-        return (from.Survivor, from.Snapshot, from.Archive, timeline) switch
-        {
-            ({ }, null, null, null) or (null, { }, null, null) or (null, null, { }, _) =>
-                request with { From = from, Confirmation = confirmed },
-            (_, _, null, null) => request with { Malformation = "must set either survivor or snapshot" },
-            _ => request with { Malformation = "mixes parts of different requests" },
-        };
+        object?[] sources = [from.Survivor, from.Snapshot, from.Archive];
+        bool hasOneSource = sources.Count(source => source is not null) == 1;
+        bool hasTimelineWithoutArchive = timeline is not null && from.Archive is null;
+        if (hasOneSource && !hasTimelineWithoutArchive)
+            return request with { From = from, Confirmation = confirmation };
+        if (from.Archive is null && timeline is null)
+            return request with { Malformation = "must set either survivor or snapshot" };
+        return request with { Malformation = "mixes parts of different requests" };
     }
 
     /// <summary>Why the request is malformed, or is not meant for this cluster; null if it is valid.</summary>
-    /// <param name="clusterId">In hexadecimal; null while the cluster has none.</param>
+    /// <param name="clusterId">The cluster's ID in hexadecimal; null while the cluster has no ID.</param>
     public string? ProblemFor(string clusterUid, string? clusterId)
     {
         if (Malformation is not null)
             return $"The recover annotation {Malformation}. {Form}.";
-        if (IsDryRun || Confirmation == (From.Archive is null ? clusterUid : clusterId))
+        string? expectedConfirmation = From.Archive is null ? clusterUid : clusterId;
+        if (IsDryRun || Confirmation == expectedConfirmation)
             return null;
         if (From.Archive is not null)
         {
@@ -99,9 +107,16 @@ public sealed record RecoveryRequest(string Text)
             : $"The recover annotation confirms the wrong UID. This KvCluster's UID is {clusterUid}.";
     }
 
-    private static ArchiveOrigin? MomentOf(string text) =>
-        text == "latest" ? new ArchiveOrigin()
-        : long.TryParse(text, NumberStyles.None, null, out long revision) ? new ArchiveOrigin { Revision = revision }
-        : Regex.IsMatch(text, Patterns.Time) ? new ArchiveOrigin { Time = text }
-        : null;
+    /// <summary>Parses the value after <c>archive=</c>. Returns null unless the value is "latest", a revision or a
+    /// time.</summary>
+    private static ArchiveOrigin? MomentOf(string text)
+    {
+        if (text == "latest")
+            return new ArchiveOrigin();
+        if (long.TryParse(text, NumberStyles.None, null, out long revision))
+            return new ArchiveOrigin { Revision = revision };
+        if (Regex.IsMatch(text, Patterns.Time))
+            return new ArchiveOrigin { Time = text };
+        return null;
+    }
 }

@@ -2,16 +2,19 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Clusters.Model;
 
-/// <summary>The revision with which a restored cluster begins. It must be above all that clients have seen, and small,
-/// because some clients keep only 32 bits or 14 digits. After a disaster, nothing may record the highest revision, so
-/// a clock counts revisions. That works as long as clusters stay below the clock, or their lead is on record.</summary>
+/// <summary>Computes the revision at which a restored cluster begins, called the floor. The floor must be above every
+/// revision that clients have seen. It should also be small, because some clients keep only 32 bits or 14 digits of a
+/// revision. After a disaster there may be no record of the highest revision, so this class also derives a revision
+/// from the time, called the clock. The clock gives a safe floor as long as a cluster's revision stays below the clock,
+/// or the amount by which it is ahead has been recorded.</summary>
 public static class RevisionFloor
 {
-    /// <summary>The floor is passed in an environment variable, which images of earlier releases ignore. They would
-    /// reject an unknown flag.</summary>
+    /// <summary>The environment variable that passes the restored cluster's minimum revision to kv-node. It is not a
+    /// flag, because images of earlier releases reject an unknown flag, but ignore an unknown variable.</summary>
     public const string Variable = "KV_RESTORE_MIN_REVISION";
 
-    /// <summary>Room for the writes between the last look at the members and their stop.</summary>
+    /// <summary>The number of revisions to allow for writes that happen after the operator last reads the members'
+    /// revision, and before the members stop.</summary>
     public const long StopMargin = 5_000_000;
 
     private const long Bump = SnapshotSource.DefaultBump;
@@ -20,30 +23,50 @@ public static class RevisionFloor
 
     private static readonly DateTimeOffset Epoch = new(2025, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
-    // Operators up to 10.3.0 count microseconds forever. The clock keeps up with them for as long as it can, and then
-    // has 14 digits until 2061. It must never be lowered.
+    // On this date, the revision that is derived from the time slows down from one per microsecond to 10,000 per
+    // second. Operators up to 10.3.0 count microseconds forever, so the date is as late as possible, to keep up with
+    // them. At the slower rate, the revision fits in 14 digits until 2061. Never change these values in a way that
+    // lowers the derived revision.
     private static readonly DateTimeOffset Slowdown = new(2027, 11, 1, 0, 0, 0, TimeSpan.Zero);
 
-    /// <summary>The clock's revision; 0 before the epoch.</summary>
+    /// <summary>Returns the revision that is derived from this time, which only grows as time passes. It is 0 for times
+    /// before 2025.</summary>
     public static long At(DateTimeOffset now) => now > Slowdown
         ? At(Slowdown) + ((now - Slowdown).Ticks / TicksPerRevision)
         : Math.Max(0, (now - Epoch).Ticks / TimeSpan.TicksPerMicrosecond);
 
-    /// <summary>The floor if the highest revision is known. The bump shrinks where it would pass the clock, because a
-    /// later disaster would then take the revision back.</summary>
-    public static long Above(long highest, DateTimeOffset now) =>
-        highest > At(now) + Bump ? highest + Bump : Math.Clamp(At(now), highest + BumpMin, highest + Bump);
+    /// <summary>Returns the revision at which a restored cluster begins, if the old cluster's highest revision is
+    /// known. The result is that revision plus a safety gap. The gap shrinks where it would pass the revision that is
+    /// derived from the time (<see cref="At"/>), because a later restore that has only the time to go by would then
+    /// lower the revision.</summary>
+    public static long Above(long highest, DateTimeOffset now)
+    {
+        long byClock = At(now);
+        bool isFarAheadOfClock = highest > byClock + Bump;
+        if (isFarAheadOfClock)
+            return highest + Bump;
+        return Math.Clamp(byClock, highest + BumpMin, highest + Bump);
+    }
 
-    /// <summary>The floor if clients may have seen later revisions than the one on record.</summary>
-    /// <param name="lead">See <see cref="LeadOf"/>.</param>
+    /// <summary>Returns the revision at which a restored cluster begins, if clients may have seen later revisions than
+    /// the recorded one. The estimate is derived from the time, unless the recorded revision has already reached that
+    /// value.</summary>
+    /// <param name="lead">How far the cluster is known to have been ahead of the revision that is derived from the
+    /// time; see <see cref="LeadOf"/>.</param>
     public static long Estimate(DateTimeOffset now, long recorded, long lead = 0)
     {
         long byClock = At(now) + lead;
         return recorded < byClock ? byClock : recorded + Bump;
     }
 
-    /// <summary>How far a revision was ahead of the clock; 0 if it was not. It is rounded up to whole bumps, so that
-    /// the status seldom changes.</summary>
-    public static long LeadOf(long? revision, DateTimeOffset? seenAt) =>
-        seenAt > Epoch && revision - At(seenAt.Value) is > 0 and long lead ? ((lead / Bump) + 1) * Bump : 0;
+    /// <summary>Returns how far a revision was ahead of the revision that is derived from the time at which it was
+    /// seen. Returns 0 if it was not ahead, or if either argument is null. The result is rounded up to a multiple of
+    /// the default revision bump, so that the status seldom changes.</summary>
+    public static long LeadOf(long? revision, DateTimeOffset? seenAt)
+    {
+        if (revision is null || seenAt is null || seenAt.Value <= Epoch)
+            return 0;
+        long lead = revision.Value - At(seenAt.Value);
+        return lead > 0 ? ((lead / Bump) + 1) * Bump : 0;
+    }
 }

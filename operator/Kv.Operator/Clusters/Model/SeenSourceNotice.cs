@@ -1,6 +1,7 @@
 namespace Kv.Operator.Clusters.Model;
 
-/// <summary>What the archive of a replaced source says.</summary>
-/// <param name="SeenAt">When the operator first saw the mark.</param>
+/// <summary>Records that the operator has found a notice in this cluster's archive, which says that a promoted standby
+/// has replaced this cluster.</summary>
+/// <param name="SeenAt">When the operator first saw the notice.</param>
 /// <param name="ArchivedRevision">The last revision that the archive has.</param>
 public sealed record SeenSourceNotice(DateTimeOffset SeenAt, long ArchivedRevision);

@@ -6,16 +6,17 @@ public enum TlsPort
     Peer,
 }
 
-/// <summary>What a port accepts. Members in neighboring modes can talk to each other, so a change passes through each.
-/// </summary>
+/// <summary>The kinds of connections that a port accepts. Members in neighboring modes can talk to each other, so
+/// turning TLS on or off passes through each mode in order.</summary>
 public enum TlsMode
 {
     Plain,
 
-    /// <summary>Both are accepted. The operator and the members use plain text.</summary>
+    /// <summary>The port accepts both TLS and plain text. The operator and the members connect with plain
+    /// text.</summary>
     PlainPreferred,
 
-    /// <summary>Both are accepted. The operator and the members use TLS.</summary>
+    /// <summary>The port accepts both TLS and plain text. The operator and the members connect with TLS.</summary>
     TlsPreferred,
 
     Tls,
@@ -27,16 +28,18 @@ public enum IssuerStep
 {
     None,
 
-    /// <summary>The bridge is a copy of the old Secret, and the members restart to mount it.</summary>
+    /// <summary>The operator copies the old certificate Secret into a temporary Secret, and the members restart to
+    /// mount that copy.</summary>
     Copying,
 
-    /// <summary>The new issuer's CA is added.</summary>
+    /// <summary>The operator adds the new issuer's CA to the temporary Secret, so that the members trust both
+    /// issuers.</summary>
     Trusting,
 
-    /// <summary>The certificate is replaced.</summary>
+    /// <summary>The operator replaces the certificate in the temporary Secret with one from the new issuer.</summary>
     Presenting,
 
-    /// <summary>The members restart to mount the new Secret.</summary>
+    /// <summary>The members restart to mount the new issuer's Secret instead of the temporary Secret.</summary>
     Leaving,
 }
 
@@ -59,13 +62,14 @@ public readonly record struct TlsRecord(TlsState Client, TlsState Peer)
         port == TlsPort.Client ? this with { Client = state } : this with { Peer = state };
 }
 
-/// <summary>What the spec asks of one port.</summary>
+/// <summary>The TLS settings that the spec asks for on one port.</summary>
 public sealed record DesiredTls(TlsPort Port, TlsMode Mode)
 {
     /// <summary>Whether the spec names another source of certificates than the one in force.</summary>
     public bool HasNewIssuer { get; init; }
 
-    /// <summary>Whether the last step may cut off clients.</summary>
+    /// <summary>Whether a user has allowed the last step of the TLS change, by an annotation, even if that step cuts
+    /// off clients that still connect in the old way.</summary>
     public bool IsForced { get; init; }
 
     /// <summary>Whether the operator would have no way to authenticate in the desired mode.</summary>
@@ -74,10 +78,10 @@ public sealed record DesiredTls(TlsPort Port, TlsMode Mode)
     /// <summary>Whether KvUsers would need certificates that the operator cannot get from the new issuer.</summary>
     public bool LocksOutUsers { get; init; }
 
-    /// <summary>The field in the spec.</summary>
+    /// <summary>The path of the spec's field that configures TLS for this port.</summary>
     public string Field => Port == TlsPort.Client ? "spec.tls.client" : "spec.tls.peer";
 }
 
-/// <summary>A client that has recently used a port that accepts both kinds of connections.</summary>
-/// <param name="Name">Its address, and its pod if that is known.</param>
+/// <summary>A client that has recently used a port that accepts both TLS and plain text.</summary>
+/// <param name="Name">The client's IP address, and the client's pod if that is known.</param>
 public sealed record PortUser(string Name, bool HasTls, TimeSpan Absence);

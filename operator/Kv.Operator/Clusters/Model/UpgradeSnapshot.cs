@@ -9,7 +9,8 @@ public enum UpgradeSnapshotStep
     /// <summary>The snapshot was verified, so the upgrade may proceed.</summary>
     Verified,
 
-    /// <summary>No destination is configured, or a member needs the new image and no snapshot can be taken.</summary>
+    /// <summary>The upgrade proceeds without a snapshot. Either no destination is configured, or a member needs the new
+    /// image and no snapshot can be taken.</summary>
     Skipped,
 }
 
@@ -17,15 +18,15 @@ public enum UpgradeSnapshotStep
 /// <param name="From">The image being upgraded from, which identifies the upgrade.</param>
 /// <param name="Name">The KvSnapshot's name.</param>
 /// <param name="Attempt">The attempt number, starting at 1.</param>
-/// <param name="At">The request time. The KvSnapshot carries it too, which distinguishes it from those of other
-/// upgrades.</param>
+/// <param name="At">When the snapshot was requested. The KvSnapshot carries the same time, which distinguishes it from
+/// the KvSnapshots of other upgrades.</param>
 public sealed record UpgradeSnapshot(string From, string Name, int Attempt, DateTimeOffset At)
 {
     public UpgradeSnapshotStep Step { get; init; }
 }
 
 /// <summary>The observed state of the pre-upgrade KvSnapshot.</summary>
-/// <param name="IsOurs">Whether the operator created it for this upgrade.</param>
+/// <param name="IsOurs">Whether the operator created this KvSnapshot for the present upgrade.</param>
 public sealed record ObservedUpgradeSnapshot(bool IsOurs)
 {
     /// <summary>Whether the snapshot is complete and verified.</summary>
@@ -45,6 +46,6 @@ public sealed record ObservedUpgradeSnapshot(bool IsOurs)
     /// <summary>Why the snapshot is waiting or has failed; empty if no problem is known.</summary>
     public string Problem { get; init; } = "";
 
-    /// <summary>Whether the kubelet cannot get the image of its Job.</summary>
+    /// <summary>Whether the kubelet cannot pull the image of the Job that takes the snapshot.</summary>
     public bool LacksImage { get; init; }
 }

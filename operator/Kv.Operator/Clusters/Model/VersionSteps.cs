@@ -10,15 +10,19 @@ public static partial class VersionSteps
     /// <summary>The storage version assumed if a member reports none, as with etcd 3.5.</summary>
     private static readonly Version DefaultStorageVersion = new(3, 5, 0);
 
-    /// <summary>Minor versions, the oldest first.</summary>
+    /// <summary>The minor etcd versions that this operator supports, the oldest first.</summary>
     public static IReadOnlyList<Version> Known { get; } = [new(3, 6), new(3, 7)];
 
     /// <summary>Returns null unless the text is a major.minor.patch version.</summary>
-    public static Version? Parse(string? text) =>
-        text is not null && Form().Match(text) is { Success: true } match &&
-        Version.TryParse(match.Groups[1].Value, out Version? version)
-            ? version
-            : null;
+    public static Version? Parse(string? text)
+    {
+        if (text is null)
+            return null;
+        Match match = Form().Match(text);
+        if (!match.Success)
+            return null;
+        return Version.TryParse(match.Groups[1].Value, out Version? version) ? version : null;
+    }
 
     /// <summary>The version in an image's tag; null if the tag is not a version.</summary>
     public static Version? OfImage(string image)
@@ -37,19 +41,17 @@ public static partial class VersionSteps
     {
         const int NameMax = 60;
         const int DigestMax = 12;
-        string[] parts = image.Split('@');
-        int colon = parts[0].LastIndexOf(':');
-        string name = parts switch
-        {
-            _ when colon > parts[0].LastIndexOf('/') => parts[0][(colon + 1)..],
-            [_, { } digest] => digest[(digest.IndexOf(':') + 1)..],
-            _ => "latest",
-        };
-        if (parts.Length > 1 && OfImage(image) is null && name.Length > DigestMax)
+        string name = TagOrDigestOf(image);
+        bool hasDigest = image.Contains('@', StringComparison.Ordinal);
+        bool hasVersionTag = OfImage(image) is not null;
+        if (hasDigest && !hasVersionTag && name.Length > DigestMax)
             name = name[..DigestMax];
-        string plain = NotInNames().Replace(name.ToLowerInvariant(), "-");
-        string trimmed = plain[..Math.Min(NameMax, plain.Length)].Trim('-', '.');
-        return OfImage(image) is not null ? trimmed.TrimStart('v') : trimmed.Length == 0 ? "image" : trimmed;
+
+        string sanitized = NotInNames().Replace(name.ToLowerInvariant(), "-");
+        string trimmed = sanitized[..Math.Min(NameMax, sanitized.Length)].Trim('-', '.');
+        if (hasVersionTag)
+            return trimmed.TrimStart('v');
+        return trimmed.Length == 0 ? "image" : trimmed;
     }
 
     /// <summary>Why a version change is refused; null if it is allowed.</summary>
@@ -77,17 +79,34 @@ public static partial class VersionSteps
         bool isNeighbour = to.Major == from.Major && Math.Abs(to.Minor - from.Minor) == 1;
         if (!isNeighbour)
             return $"Cannot go from version {from} to {to}: change by one minor version at a time.";
-        Version kept = data ?? DefaultStorageVersion;
-        bool isTooOld = to.Major < kept.Major || (to.Major == kept.Major && to.Minor < kept.Minor);
-        return isTooOld ? $"Cannot downgrade to {to}: the data already has storage version {kept}." : null;
+        Version storageVersion = data ?? DefaultStorageVersion;
+        if (IsLater(storageVersion, to))
+            return $"Cannot downgrade to {to}: the data already has storage version {storageVersion}.";
+        return null;
     }
 
-    /// <summary>Compares only the major and minor versions.</summary>
+    /// <summary>Whether the first version is later than the second, if the patch numbers are ignored.</summary>
     internal static bool IsLater(Version version, Version other) =>
         version.Major > other.Major || (version.Major == other.Major && version.Minor > other.Minor);
 
     internal static bool IsOf(Version version, Version minor) =>
         version.Major == minor.Major && version.Minor == minor.Minor;
+
+    private static string TagOrDigestOf(string image)
+    {
+        string[] parts = image.Split('@');
+        string repositoryAndTag = parts[0];
+        int colon = repositoryAndTag.LastIndexOf(':');
+
+        // A colon before the last slash belongs to the registry's port, and does not begin a tag.
+        bool hasTag = colon > repositoryAndTag.LastIndexOf('/');
+        if (hasTag)
+            return repositoryAndTag[(colon + 1)..];
+        if (parts.Length != 2)
+            return "latest";
+        string digest = parts[1];
+        return digest[(digest.IndexOf(':') + 1)..];
+    }
 
     [GeneratedRegex(@"^v?([0-9]{1,5}\.[0-9]{1,5}\.[0-9]{1,5})([-+][0-9A-Za-z.+_-]*)?$", RegexOptions.CultureInvariant)]
     private static partial Regex Form();

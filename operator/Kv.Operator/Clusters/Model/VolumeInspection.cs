@@ -3,10 +3,11 @@ namespace Kv.Operator.Clusters.Model;
 /// <summary>Where the data of a volume was written.</summary>
 public enum VolumeOrigin
 {
-    /// <summary>On this very volume, under this name.</summary>
+    /// <summary>The data was written on this same volume, by a member with the same name.</summary>
     Here,
 
-    /// <summary>On another volume, or under other addresses. No member may start from it unchanged.</summary>
+    /// <summary>The data was written on another volume, or by a member with other addresses. No member may start from
+    /// such data until it has been converted for a new cluster.</summary>
     Copy,
 
     /// <summary>The claim has no record of its origin, so the data must be inspected.</summary>
@@ -16,7 +17,7 @@ public enum VolumeOrigin
 /// <summary>The progress of a pod that inspects the claim with this UID.</summary>
 public sealed record VolumeInspection(string ClaimUid)
 {
-    /// <summary>Null until the inspection has succeeded.</summary>
+    /// <summary>What the inspection found on the volume; null until the inspection has succeeded.</summary>
     public VolumeContents? Contents { get; init; }
 
     /// <summary>Why the last attempt failed; null if it did not.</summary>
@@ -40,13 +41,15 @@ public sealed record VolumeContents
     /// <summary>The revision of the database, without the entries that only the log has.</summary>
     public long Revision { get; init; }
 
-    /// <summary>Whether the inspecting image can raise the revision to the <see cref="RevisionFloor"/>.</summary>
+    /// <summary>Whether the image that ran the inspection is able to raise the data's revision to the minimum for a
+    /// restored cluster (<see cref="RevisionFloor"/>).</summary>
     public bool RaisesRevision { get; init; }
 
     public int Voters { get; init; }
 
     public bool IsLearner { get; init; }
 
-    /// <summary>Whether the member's peer URL in the data is the one that it would get here.</summary>
+    /// <summary>Whether the peer URL that the data records for the member is the URL that the member would get in this
+    /// KvCluster.</summary>
     public bool HasOwnAddress { get; init; }
 }

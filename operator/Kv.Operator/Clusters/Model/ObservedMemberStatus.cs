@@ -1,0 +1,87 @@
+namespace Kv.Operator.Clusters.Model;
+
+/// <summary>The status that one member reported.</summary>
+public sealed record ObservedMemberStatus(string Member, ulong Id, ulong ClusterId)
+{
+    /// <summary>The leader as this member sees it; 0 for none.</summary>
+    public ulong LeaderId { get; init; }
+
+    public bool IsLearner { get; init; }
+
+    public ulong RaftIndex { get; init; }
+
+    public ulong AppliedIndex { get; init; }
+
+    public long Revision { get; init; }
+
+    public ulong Term { get; init; }
+
+    /// <summary>The term and index of the last entry in the member's Raft log. This is null if the member's image does
+    /// not report them. Such an image also ignores the minimum revision of a restore
+    /// (<see cref="RevisionFloor"/>).</summary>
+    public (ulong Term, ulong Index)? LastEntry { get; init; }
+
+    /// <summary>Whether a linearizable read through the member succeeded, which proves that it takes part in the
+    /// cluster.</summary>
+    public bool ServesReads { get; init; }
+
+    /// <summary>The number of consecutive observations in which the member was caught up with the leader.</summary>
+    public int CaughtUpObservations { get; init; }
+
+    /// <summary>This member's view of the membership, in a canonical form for comparison.</summary>
+    public string MembersSeen { get; init; } = "";
+
+    public long StoreBytes { get; init; }
+
+    public long StoreInUseBytes { get; init; }
+
+    /// <summary>Whether the member rejects writes for lack of memory.</summary>
+    public bool IsMemoryFull { get; init; }
+
+    public string Version { get; init; } = "";
+
+    /// <summary>The kv-node release; empty for etcd and for releases before 10.2.0.</summary>
+    public string Release { get; init; } = "";
+
+    /// <summary>The time since which the member's data has passed all integrity checks; null if the member's present
+    /// process has not finished the checks.</summary>
+    public DateTimeOffset? CheckedAt { get; init; }
+
+    /// <summary>When the member replaced a damaged file of its own; null if its present process has repaired no
+    /// file.</summary>
+    public DateTimeOffset? RepairedAt { get; init; }
+
+    /// <summary>The file ("wal" or "database") that the member reports as damaged or missing while it still serves;
+    /// null if it reports no such file.</summary>
+    public string? DamagedFile { get; init; }
+
+    /// <summary>The hashes from the last time that this member compared the data of the members; null if its present
+    /// process has made no comparison.</summary>
+    public Kvoperator.ComparedHashes? Hashes { get; init; }
+
+    /// <summary>The fingerprint of the quotas for key prefixes that the member enforces; null if the member's release
+    /// has no such quotas.</summary>
+    public string? Quotas { get; init; }
+
+    /// <summary>Whether the member has been notified that it is in a zone that should have the leader; null if the
+    /// member's release does not support a preference for leaders.</summary>
+    public bool? IsPreferred { get; init; }
+
+    /// <summary>The ID of the seal (a ban on all writes) that the member reports, or "none" if it is not sealed. This
+    /// is null if the member's release does not support seals.</summary>
+    public string? Seal { get; init; }
+
+    /// <summary>The clients that have recently used the member's port while it accepts both TLS and plain text. This is
+    /// null if the member cannot have such a port, or if the operator's user lacks the root role.</summary>
+    public IReadOnlyList<PortUser>? PortUsers { get; init; }
+
+    /// <summary>The number of writes that the member's present process has served, and the total time that they
+    /// took.</summary>
+    public (long Count, double Seconds) Writes { get; init; }
+
+    /// <summary>The cluster version; empty if not reported.</summary>
+    public string ClusterVersion { get; init; } = "";
+
+    /// <summary>The storage version; empty if not reported, as with etcd 3.5.</summary>
+    public string DataVersion { get; init; } = "";
+}

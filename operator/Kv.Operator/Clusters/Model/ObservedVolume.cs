@@ -1,0 +1,90 @@
+namespace Kv.Operator.Clusters.Model;
+
+/// <summary>The observed PersistentVolumeClaim of a member.</summary>
+public sealed record ObservedVolume(string Member, string Uid, string Version)
+{
+    public bool IsOurs { get; init; } = true;
+
+    public bool IsTerminating { get; init; }
+
+    /// <summary>Whether the member's pods get the default memory request and limit.</summary>
+    public bool HasDefaultMemory { get; init; }
+
+    /// <summary>Whether the bound volume no longer exists, or is reachable only from a deleted node.</summary>
+    public bool IsLost { get; init; }
+
+    /// <summary>The ID of the cluster whose data the volume holds; 0 if it has not been marked.</summary>
+    public ulong MarkedFor { get; init; }
+
+    /// <summary>Whether the volume was kept after its member left, and now belongs to no member.</summary>
+    public bool IsRetained { get; init; }
+
+    public long RequestedBytes { get; init; }
+
+    public long CapacityBytes { get; init; }
+
+    /// <summary>Whether an expansion is waiting for the file system resize, which may need a remount.</summary>
+    public bool AwaitsRestart { get; init; }
+
+    /// <summary>The volume's problem as described by Kubernetes, if any.</summary>
+    public string ProblemText { get; init; } = "";
+
+    public DateTimeOffset? ResizePendingSince { get; init; }
+
+    /// <summary>Whether an earlier KvCluster of the same name left this claim behind.</summary>
+    public bool IsLeftOver { get; init; }
+
+    public VolumeOrigin Origin { get; init; }
+
+    /// <summary>Whether a backup tool restored this claim from the backup of a running cluster that had the same
+    /// spec.bootstrap as the present KvCluster.</summary>
+    public bool IsRestoredWithSpec { get; init; }
+
+    /// <summary>The ID of the cluster from which this volume was copied. It is set from the moment that the operator
+    /// chooses this copy to start from, until the volume is annotated with the new cluster's ID. At all other times it
+    /// is 0.</summary>
+    public ulong CopyOf { get; init; }
+
+    public bool IsChosenCopy => IsOurs && !IsRetained && CopyOf != 0;
+
+    /// <summary>The revision that an inspection found on this volume, if the volume is the copy that the cluster starts
+    /// from; 0 if the revision is not known.</summary>
+    public long CopiedRevision { get; init; }
+
+    /// <summary>Returns the revision at which a new cluster begins if it starts from this copied volume.</summary>
+    public long FloorAt(DateTimeOffset now) => RevisionFloor.Estimate(now, CopiedRevision);
+
+    /// <summary>Whether this KvCluster has taken the claim over from an earlier KvCluster of the same name.</summary>
+    public bool IsResumed { get; init; }
+
+    /// <summary>Whether the volume's data is known to be out of date, because its member was removed from the cluster,
+    /// or a recovery took the volume out of use.</summary>
+    public bool IsStale { get; init; }
+
+    /// <summary>The number of the recovery that took this volume out of use ("fenced" it); null if the volume is not
+    /// fenced.</summary>
+    public int? FencedBy { get; init; }
+
+    /// <summary>The UID of the KvRestore that writes restored data onto this volume. It is null for other volumes, and
+    /// as soon as a member may have run on this volume.</summary>
+    public string? PreparedFor { get; init; }
+
+    /// <summary>The value of the annotation that identifies this claim as a standby's volume; null for any other
+    /// volume.</summary>
+    public string? StandbyNote { get; init; }
+
+    public bool IsStandby => StandbyNote is not null;
+
+    /// <summary>The names of the voting members at the time when this volume's cluster was deleted; empty if they were
+    /// not recorded.</summary>
+    public IReadOnlyList<string> Voters { get; init; } = [];
+
+    public string? StorageClass { get; init; }
+
+    /// <summary>The storage class that the spec named when this claim was created; null if no class was
+    /// recorded.</summary>
+    public string? RequestedClass { get; init; }
+
+    public bool HoldsOtherThan(ulong clusterId) =>
+        Origin == VolumeOrigin.Copy || (MarkedFor != 0 && MarkedFor != clusterId);
+}
