@@ -5,19 +5,30 @@ using System.Text;
 
 namespace Kv.Operator.Clusters.Configuration;
 
-/// <summary>etcd derives a cluster's ID from the first member's peer URL, which has the name and namespace, and from
-/// the token, which is the UID of the KvCluster. An ID therefore proves where a cluster was formed.</summary>
+/// <summary>Checks which KvCluster formed a cluster, by computing the cluster's ID again. etcd derives the ID from the
+/// first member's peer URL, which contains the KvCluster's name and namespace, and from the initial cluster token,
+/// which is the KvCluster's UID. An ID therefore proves where a cluster was formed.</summary>
 internal static class ClusterIds
 {
-    // The first member's number is not recorded, and a restored KvCluster may have lost its counter.
+    // The search for the first member's number tries every number up to the cluster's counter, within these bounds. The
+    // search is needed because that number is not recorded. The lower bound exists because a restored KvCluster may
+    // have lost its counter.
     private const int SerialsMin = 64;
     private const int SerialsMax = 1000;
 
     /// <summary>Whether a KvCluster with this name, namespace and UID formed the cluster with this ID.</summary>
-    public static bool WasFormedBy(ulong clusterId, ClusterLayout layout, string uid) =>
-        Enumerable.Range(0, Math.Clamp(layout.Cluster.Status?.NextMember ?? 0, SerialsMin, SerialsMax) + 1)
-            .Select(serial => $"://{layout.HostOf($"{layout.Name}-{serial}")}:{ClusterLayout.PeerPort}")
-            .Any(address => Derive("http" + address, uid) == clusterId || Derive("https" + address, uid) == clusterId);
+    public static bool WasFormedBy(ulong clusterId, ClusterLayout layout, string uid)
+    {
+        int lastSerial = Math.Clamp(layout.Cluster.Status?.NextMember ?? 0, SerialsMin, SerialsMax);
+        for (int serial = 0; serial <= lastSerial; serial++)
+        {
+            string address = $"://{layout.HostOf($"{layout.Name}-{serial}")}:{ClusterLayout.PeerPort}";
+            if (Derive("http" + address, uid) == clusterId || Derive("https" + address, uid) == clusterId)
+                return true;
+        }
+
+        return false;
+    }
 
     [SuppressMessage("Security", "CA5350", Justification = "etcd derives its IDs with SHA-1.")]
     private static ulong Derive(string peerUrl, string token)

@@ -18,7 +18,8 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
 
     public V1KvCluster Cluster => cluster;
 
-    /// <summary>The spec in force. While the spec is refused, it has the members' last valid settings.</summary>
+    /// <summary>The spec that the operator acts on. This is normally the KvCluster's own spec. While the operator
+    /// refuses that spec as invalid, the members' settings in it are replaced by the last valid ones.</summary>
     public KvClusterSpec Spec { get; init; } =
         (cluster.Status?.Settings?.Refused == true ? MemberSettings.WithLastValid(cluster) : null) ?? cluster.Spec;
 
@@ -29,13 +30,22 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
         private init;
     }
 
-    /// <summary>The layout for Jobs and the archiver, which must not share settings that have failed on a member while
-    /// others serve.</summary>
-    public ClusterLayout Working => cluster.Status is { FailedRollout: not null, Settings.Templates: { } all } status &&
-        all.LastOrDefault(each => status.Members?.Any(line => line.Healthy == true && line.Served == each.Hash) == true)
-            is { } served
-            ? WithTemplate(served.Spec) ?? this
-            : this;
+    /// <summary>The layout from which Jobs and the archiver are built. After a failed rollout, this layout has the
+    /// newest settings with which a healthy member serves, so that those pods do not get the settings that have failed.
+    /// In all other cases it is the present layout.</summary>
+    public ClusterLayout Working
+    {
+        get
+        {
+            if (cluster.Status is not { FailedRollout: not null, Settings.Templates: { } templates } status)
+                return this;
+            var served = templates.LastOrDefault(template =>
+                status.Members?.Any(member => member.Healthy == true && member.Served == template.Hash) == true);
+            if (served is null)
+                return this;
+            return WithTemplate(served.Spec) ?? this;
+        }
+    }
 
     public string Name => cluster.Name();
 
@@ -49,10 +59,12 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
 
     public string AuthoritySecret => $"{Name}-ca";
 
-    /// <summary>What the ports accept, which lags behind the spec during a change.</summary>
+    /// <summary>The TLS state that the client and peer ports have now. During a change of TLS, this state lags behind
+    /// the spec.</summary>
     public TlsRecord TlsState => TlsInForce.Recorded(cluster.Status) ?? TlsInForce.Wanted(Spec);
 
-    /// <summary>The settings for which certificates are kept. The members may not use them yet.</summary>
+    /// <summary>The TLS settings for which the operator maintains certificates; null if neither port needs any. During
+    /// a change of TLS, the members may not use these settings yet.</summary>
     public TlsSpec? Tls => TlsInForce.Settings(cluster, TlsState);
 
     public string ClientTlsSecret => Tls?.Client?.SecretName ?? $"{Name}-client-tls";
@@ -68,14 +80,15 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
         ? new[] { tls.OperatorUser, tls.SnapshotUser }.OfType<string>().Union(tls.Users ?? [])
         : [];
 
-    /// <summary>Whether the operator keeps its own users. That lasts if <c>spec.auth.enabled</c> is removed again.
-    /// </summary>
+    /// <summary>Whether the operator manages its own users in the store. Once <c>spec.auth.enabled</c> has been set,
+    /// this stays true even if that field is removed again.</summary>
     public bool IsAuthManaged => Spec.Auth?.Enabled is not null || cluster.Status?.Auth?.Managed == true;
 
     public bool IsAdopting => Spec.Bootstrap?.FromEtcd is not null && cluster.Status?.Adoption?.AdoptedAt is null;
 
-    /// <summary>The source of the cluster's first data. Once the cluster has formed, the spec may lack it, or name
-    /// another that was never used.</summary>
+    /// <summary>The snapshot from which the cluster got its first data; null if there is none. The status takes
+    /// precedence, because after the cluster has formed, the spec may lack the source or name one that was never
+    /// used.</summary>
     public SnapshotSource? RestoredFrom => cluster.Status?.RestoredFrom ?? Spec.Bootstrap?.FromSnapshot;
 
     /// <summary>Whether the members are stopped on purpose, or are stopping or starting.</summary>
@@ -84,8 +97,9 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
     /// <summary>Whether the cluster is a standby, or is being promoted.</summary>
     public bool IsStandby => IsStandbyCluster(cluster);
 
-    /// <summary>Whether the cluster is sealed by its own promotion. Only the seal of a source is in status.seal.
-    /// </summary>
+    /// <summary>Whether this cluster is a promoted standby that still refuses writes, because its second member does
+    /// not vote yet. That is the case if the status lists the problem Sealed without a seal in status.seal, which
+    /// records only the seal of a source.</summary>
     public bool AwaitsSecondMember => cluster.Status?.Seal?.Step is not (SealStep.Sealing or SealStep.Sealed) &&
         cluster.Status?.Problems?.Any(each => each.Reason == nameof(BlockReason.Sealed)) == true;
 
@@ -115,15 +129,18 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
             cluster.Status?.UpgradeSnapshot is { Step: not nameof(UpgradeSnapshotStep.Taking) } done ? done.From : null,
     };
 
-    /// <summary>Null if the cluster has no recover annotation.</summary>
+    /// <summary>The restore that the KvCluster's recover annotation requests; null if the annotation is not
+    /// set.</summary>
     public RecoveryRequest? RecoveryRequest => RecoveryRequest.Read(cluster.GetAnnotation(Names.Recover));
 
-    /// <summary>Null if the cluster has no archive, or no destination for it.</summary>
+    /// <summary>Where the cluster's log is archived; null if the spec asks for no archive, or names no destination for
+    /// it.</summary>
     public SnapshotDestination? ArchiveDestination =>
         Spec.Archive is { } archive ? archive.Destination ?? Spec.Snapshots?.Destination : null;
 
-    /// <summary>Links the archive's timelines across restores. A cluster that has been a standby in between begins a
-    /// new line, so its retention spares the writes of the old one, and the old one's mark does not stop it.</summary>
+    /// <summary>The owner ID in the cluster's archive, which links the archive's timelines across restores. A cluster
+    /// that has been a standby in between gets a new owner ID. Its retention then spares the timelines of the old
+    /// owner, and the notice that the old owner was replaced does not stop the cluster.</summary>
     public string ArchiveOwner => cluster.Status?.SetAside is { } id ? $"{Uid}-{id}" : Uid;
 
     /// <summary>The Secret with the private key for the cluster's own archive.</summary>
@@ -151,16 +168,23 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
         ? new ExactQuantity(quota).RoundUp()
         : cluster.Status?.DefaultQuota ?? DefaultQuotaBytes;
 
-    /// <summary>A cluster that has run with the cap of earlier releases keeps it, because a new quota would restart its
-    /// members. The first release did not record the quota.</summary>
-    public long DefaultQuotaBytes => Math.Min(
-        cluster.Status is { DefaultQuota: FormerQuotaMax } or { DefaultQuota: null, ClusterId.Length: > 0 }
-            ? FormerQuotaMax
-            : QuotaMax,
-        VolumeBytes / 4 * 3);
+    /// <summary>The storage quota if the spec sets none: three quarters of the volume, up to a cap. A cluster that has
+    /// run with the lower cap of earlier releases keeps that cap, because a new quota would restart its members. The
+    /// first release did not record the quota, so a formed cluster without a recorded quota keeps the lower cap
+    /// too.</summary>
+    public long DefaultQuotaBytes
+    {
+        get
+        {
+            bool hasRecordedFormerCap = cluster.Status is { DefaultQuota: FormerQuotaMax };
+            bool isFromFirstRelease = cluster.Status is { DefaultQuota: null, ClusterId.Length: > 0 };
+            long cap = hasRecordedFormerCap || isFromFirstRelease ? FormerQuotaMax : QuotaMax;
+            return Math.Min(cap, VolumeBytes / 4 * 3);
+        }
+    }
 
-    /// <summary>The layout that builds pods from stored settings; null if there are none, or they cannot be read.
-    /// </summary>
+    /// <summary>Returns a layout that builds pods from the given stored settings instead of the spec's. Returns null if
+    /// the settings are missing, cannot be read, or name no image.</summary>
     public ClusterLayout? WithTemplate(string? settings) =>
         MemberSettings.WithTemplate(Spec, settings) is { Image: { } image } spec
             ? new ClusterLayout(cluster, defaults) { Spec = spec, MemberImage = image }
@@ -172,11 +196,14 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
 
     public string HostOf(string member) => $"{member}.{PeerService}.{Namespace}.svc.{defaults.ClusterDomain}";
 
-    public string PullPolicyOf(string image) =>
-        !defaults.PullsDefaultImage && Spec.ImagePullPolicy == ImagePullPolicy.IfNotPresent &&
-        image.StartsWith($"{OperatorDefaults.UnpublishedRepository}:", StringComparison.Ordinal)
-            ? nameof(ImagePullPolicy.Never)
-            : Spec.ImagePullPolicy.ToString();
+    public string PullPolicyOf(string image)
+    {
+        bool mustBeOnNode = !defaults.PullsDefaultImage &&
+            image.StartsWith($"{OperatorDefaults.UnpublishedRepository}:", StringComparison.Ordinal);
+        if (mustBeOnNode && Spec.ImagePullPolicy == ImagePullPolicy.IfNotPresent)
+            return nameof(ImagePullPolicy.Never);
+        return Spec.ImagePullPolicy.ToString();
+    }
 
     public IList<V1LocalObjectReference>? PullSecrets() =>
         Spec.ImagePullSecrets is null && defaults.ImagePullSecrets.Count > 0
@@ -205,7 +232,8 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
         "localhost",
     ];
 
-    /// <summary>The names that only the certificate of the client port has.</summary>
+    /// <summary>Returns the additional names that the client port's certificate has, and the peer port's does not: the
+    /// extra names in the spec, and the DNS names of the alias Services.</summary>
     public IReadOnlyList<string> ExtraNames() =>
         [.. Tls?.Client?.ExtraNames ?? [], .. (Spec.ClientService?.Aliases ?? []).SelectMany(NamesOf)];
 
@@ -216,15 +244,23 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
 
     public static string LogVolumeNameOf(string member) => $"log-{member}";
 
-    /// <summary>Null if the claim is not for a log.</summary>
+    /// <summary>Returns the name of the member whose write-ahead log is on this claim; null if the claim's name is not
+    /// that of a log claim.</summary>
     public static string? MemberOfLog(string claim) =>
         claim.StartsWith(LogVolumeNameOf(""), StringComparison.Ordinal) ? claim[LogVolumeNameOf("").Length..] : null;
 
     /// <summary>Whether a claim has the name of one of this cluster's members.</summary>
-    public bool IsMemberClaim(string claim) => claim.StartsWith(VolumeNameOf($"{Name}-"), StringComparison.Ordinal) &&
-        claim[VolumeNameOf($"{Name}-").Length..] is { Length: > 0 } serial && serial.All(char.IsAsciiDigit);
+    public bool IsMemberClaim(string claim)
+    {
+        string prefix = VolumeNameOf($"{Name}-");
+        if (!claim.StartsWith(prefix, StringComparison.Ordinal))
+            return false;
+        string serial = claim[prefix.Length..];
+        return serial.Length > 0 && serial.All(char.IsAsciiDigit);
+    }
 
-    /// <summary>Whether the operator made this object for a cluster of this name, with whatever UID.</summary>
+    /// <summary>Whether the operator created this object for a KvCluster of this name. That may be the present
+    /// KvCluster, or an earlier one with another UID.</summary>
     public bool IsNamedIn(k8s.IKubernetesObject<V1ObjectMeta> entity) =>
         entity.GetLabel(Names.Cluster) == Name && entity.GetLabel(Names.ManagedBy) == Names.FieldManager &&
         entity.GetAnnotation(Names.ClusterUid) is not null;

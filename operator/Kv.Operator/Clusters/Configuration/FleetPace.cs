@@ -2,13 +2,13 @@ using Kv.Operator.Resources;
 
 namespace Kv.Operator.Clusters.Configuration;
 
-/// <summary>Spaces out the routine work on healthy clusters, so that its total stays the same however many there are.
-/// A few clusters get the usual intervals. Changes that a watch reports, and clusters with a problem, never wait for
-/// these times.</summary>
+/// <summary>Lengthens the intervals of routine work on healthy clusters as the number of clusters grows, so that the
+/// operator's total load stays the same. With only a few clusters, the usual intervals apply. Changes that a watch
+/// reports, and clusters with a problem, never wait for these intervals.</summary>
 public sealed class FleetPace(Func<int> countClusters)
 {
-    // Each time is per cluster. With 1,000 clusters they come to 3, 2 and 33 minutes. The polls then take
-    // about 0.6 cores, which must leave room for repairs.
+    // Each of these times is multiplied by the number of clusters to give an interval. With 1,000 clusters, the
+    // intervals are 3, 2 and 33 minutes. Polling then takes about 0.6 cores, which must leave enough CPU for repairs.
     private static readonly TimeSpan PollShare = TimeSpan.FromMilliseconds(180);
     private static readonly TimeSpan ReportShare = TimeSpan.FromMilliseconds(120);
     private static readonly TimeSpan RereadShare = TimeSpan.FromSeconds(2);
@@ -20,25 +20,29 @@ public sealed class FleetPace(Func<int> countClusters)
     /// <summary>The time within which all objects that are not watched, such as Secrets, are read again.</summary>
     public TimeSpan RereadRound => RereadShare * countClusters();
 
-    /// <summary>How often members and archivers are asked. That costs CPU time, but no API request.</summary>
+    /// <summary>Returns the interval at which the operator polls the members and the archiver of a healthy cluster. A
+    /// poll costs CPU time, but no request to the API server.</summary>
     public TimeSpan BetweenPolls(TimeSpan usual) =>
         Longer(usual, TimeSpan.FromTicks(Math.Min(PollMax.Ticks, PollShare.Ticks * countClusters())));
 
-    /// <summary>How often a time that advances steadily is written to the status.</summary>
+    /// <summary>Returns the interval at which the operator updates a timestamp in the status that advances all the
+    /// time, and would otherwise cause a write in every pass.</summary>
     public TimeSpan BetweenReports(TimeSpan usual) => Longer(usual, ReportShare * countClusters());
 
-    /// <summary>When to read an object again that is not watched. Each key has its own place in the round, so that
-    /// what was read together at the operator's start is not due together ever after.</summary>
-    /// <param name="key">Such as the cluster's UID.</param>
+    /// <summary>Returns when to read an object again that the operator does not watch. Each key has its own offset
+    /// within <see cref="RereadRound"/>, so that objects that were all read at the operator's start do not keep falling
+    /// due at the same time.</summary>
+    /// <param name="key">Any stable text from which the offset is derived, such as the cluster's UID.</param>
     public DateTimeOffset NextRead(string key, DateTimeOffset readAt, TimeSpan usual)
     {
         TimeSpan round = RereadRound;
         if (round <= usual)
             return readAt + usual;
 
-        long place = Convert.ToInt64(ShortHash.Of(key)[..8], fromBase: 16) % (long)round.TotalSeconds;
-        long sincePlace = (readAt.UtcTicks + (place * TimeSpan.TicksPerSecond)) % round.Ticks;
-        return readAt + Longer(usual, round - TimeSpan.FromTicks(sincePlace));
+        long offsetSeconds = Convert.ToInt64(ShortHash.Of(key)[..8], fromBase: 16) % (long)round.TotalSeconds;
+        long ticksIntoRound = (readAt.UtcTicks + (offsetSeconds * TimeSpan.TicksPerSecond)) % round.Ticks;
+        TimeSpan untilRoundEnds = round - TimeSpan.FromTicks(ticksIntoRound);
+        return readAt + Longer(usual, untilRoundEnds);
     }
 
     private static TimeSpan Longer(TimeSpan one, TimeSpan other) => one > other ? one : other;

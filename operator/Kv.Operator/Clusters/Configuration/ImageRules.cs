@@ -28,26 +28,33 @@ public sealed record ImageRules(string? Named, string? Settled, string Default)
 
     public bool HasSnapshotDestination { get; init; }
 
-    /// <summary>The image whose pre-upgrade snapshot is finished or was skipped.</summary>
+    /// <summary>The old image of the upgrade whose pre-upgrade snapshot has been verified or skipped; null if no
+    /// upgrade has reached that point.</summary>
     public string? SnapshotDoneFor { get; init; }
 
-    /// <summary>The requested image, or the current one while the upgrade is refused or waits for its snapshot.
-    /// </summary>
+    /// <summary>The image for the members' pods. It is the requested image, unless the upgrade is refused or still
+    /// waits for its snapshot. In those cases the members keep the last image that ran on all of them.</summary>
     public string ForMembers => Refusal is null && !AwaitsSnapshot ? Requested : Settled!;
 
-    /// <summary>A Job must not fail because of an untested new image.</summary>
+    /// <summary>The image for Jobs. It is the last image that ran on all members, if there is one, because a Job must
+    /// not fail due to an untested new image.</summary>
     public string ForJobs => Settled ?? Requested;
 
     /// <summary>The release or etcd version that the members must report; null if it is not checked.</summary>
     public Version? ExpectedVersion => AllowsAnyVersion ? null : VersionSteps.OfImage(ForMembers);
 
     /// <summary>Why the requested image change is refused; null if it is not.</summary>
-    public string? Refusal => IsChange && !AllowsAnyVersion
-        ? VersionSteps.Refusal(
-            VersionSteps.Parse(MemberVersion) ?? Releases.EtcdVersionOf(VersionSteps.OfImage(Settled!)),
-            Requested,
-            VersionSteps.Parse(DataVersion))
-        : null;
+    public string? Refusal
+    {
+        get
+        {
+            if (!IsChange || AllowsAnyVersion)
+                return null;
+            Version? runningVersion =
+                VersionSteps.Parse(MemberVersion) ?? Releases.EtcdVersionOf(VersionSteps.OfImage(Settled!));
+            return VersionSteps.Refusal(runningVersion, Requested, VersionSteps.Parse(DataVersion));
+        }
+    }
 
     /// <summary>The requested version change; null if there is none or it is refused. Rolling back to the last image
     /// that ran on all members does not count.</summary>
@@ -63,15 +70,15 @@ public sealed record ImageRules(string? Named, string? Settled, string Default)
     public bool AwaitsSnapshot =>
         Upgrade is { TakesSnapshot: true, HasDestination: true } && SnapshotDoneFor != Settled;
 
-    /// <summary>If the spec names no image, the cluster keeps its own, so that upgrading the operator restarts no
-    /// members.</summary>
+    /// <summary>The image that the cluster should run. If the spec names no image, an existing cluster keeps the image
+    /// that it has, so that upgrading the operator restarts no members.</summary>
     private string Requested => Named ?? Settled ?? Default;
 
     private bool IsChange => HasFormed && Settled is not null && Settled != Requested;
 
-    /// <summary>The next value of <see cref="Settled"/>. It changes only once all members have served with the new
-    /// image, so reverting the spec is enough to roll back a bad one, and no member goes back to an earlier one.
-    /// </summary>
+    /// <summary>Returns the image to record as the last one that ran on all members (<see cref="Settled"/>). That
+    /// record changes only once all members have served with the new image. Reverting the spec is therefore enough to
+    /// roll back a bad image, and no member goes back to an image that is older than the recorded one.</summary>
     public string? Settle(PlanContext context)
     {
         bool HasServed(MemberContext member) =>

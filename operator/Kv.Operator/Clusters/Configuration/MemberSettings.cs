@@ -5,10 +5,11 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Clusters.Configuration;
 
-/// <summary>Cuts the members' settings out of a spec, as JSON for the status, and lays them over a later spec.
+/// <summary>Extracts the members' settings from a spec as JSON, which the operator stores in the status, and applies
+/// such stored settings to a later spec.
 ///
-/// spec.tls is not among them. Its changes have steps of their own, and every pod follows the present step, so that
-/// older settings cannot reopen a port or bring back a CA.</summary>
+/// The settings leave out spec.tls. A change of TLS has steps of its own, and every pod follows the present step, so
+/// that going back to older settings cannot reopen a port or bring back a CA.</summary>
 internal static class MemberSettings
 {
     private const string FromPod = "fromPod";
@@ -22,7 +23,8 @@ internal static class MemberSettings
     private static readonly string[] CheckedFields =
         [.. PodFields, "replicas", "storage.size", "storage.log", "defragmentation", "rolloutWindows"];
 
-    /// <summary>What the members' pods are built from, with the image and the quota that they get.</summary>
+    /// <summary>Returns the fields of the spec from which the members' pods are built, as JSON. The image and the
+    /// storage quota are the values that the members actually get, even if the spec leaves them to defaults.</summary>
     public static string TemplateOf(ClusterLayout layout)
     {
         JsonObject template = Copy(PodFields, NodeOf(layout.Spec), []);
@@ -32,28 +34,35 @@ internal static class MemberSettings
         return template.ToJsonString();
     }
 
-    /// <summary>The template for settings that were read from a pod.</summary>
+    /// <summary>Returns the pod settings, as JSON, of a spec that was reconstructed from a running pod. The JSON notes
+    /// that it came from a pod.</summary>
     public static string TemplateOf(KvClusterSpec running) =>
         Copy(PodFields, NodeOf(running), new JsonObject { [FromPod] = true }).ToJsonString();
 
-    /// <summary>Such a template includes defaults, so its differences are not what a user has changed.</summary>
+    /// <summary>Whether these stored settings were reconstructed from a running pod. Such settings include default
+    /// values, so their differences from the spec do not show what a user has changed.</summary>
     public static bool IsFromPod(string template) => JsonNode.Parse(template)?[FromPod] is not null;
 
-    /// <summary>The fields that an invalid spec leaves as they were.</summary>
+    /// <summary>Returns, as JSON, the fields of a valid spec that the operator stores, so that it can keep using their
+    /// values if a later spec is invalid.</summary>
     public static string CheckedPartOf(KvClusterSpec spec) => Copy(CheckedFields, NodeOf(spec), []).ToJsonString();
 
-    /// <returns>Null if the text cannot be read.</returns>
+    /// <summary>Returns a copy of the spec in which the stored pod settings replace the spec's own. Returns null if the
+    /// stored settings are missing or cannot be read.</summary>
     public static KvClusterSpec? WithTemplate(KvClusterSpec spec, string? template) =>
         Overlay(PodFields, template, spec);
 
-    /// <returns>Null if the status has no valid spec, or if an earlier operator has run the cluster since.</returns>
+    /// <summary>Returns a copy of the cluster's spec with the last valid settings from the status. Returns null if the
+    /// status has no such settings, or if they may be outdated because an earlier release of the operator has managed
+    /// the cluster since they were stored.</summary>
     public static KvClusterSpec? WithLastValid(V1KvCluster cluster)
     {
         if (cluster.Status?.Settings is not { } kept || kept.ObservedGeneration != cluster.Status.ObservedGeneration)
             return null;
         KvClusterSpec? spec = Overlay(CheckedFields, kept.LastValid, cluster.Spec);
 
-        // A refused spec removes no member, but it can stop a removal.
+        // The larger of the two replica counts applies, so that an invalid spec never removes a member, but can still
+        // stop a scale-down that is in progress.
         if (cluster.Spec.Replicas <= KvClusterSpec.ReplicasMax)
             spec?.Replicas = Math.Max(spec.Replicas, cluster.Spec.Replicas);
         return spec;
@@ -69,8 +78,11 @@ internal static class MemberSettings
             return [];
         if (depth == 0 || (one ?? other) is not JsonObject)
             return [path];
-        return new[] { one, other }.OfType<JsonObject>().SelectMany(each => each.Select(field => field.Key)).Distinct()
-            .SelectMany(key => Differences($"{path}.{key}", one?[key], other?[key], depth - 1));
+        IEnumerable<string> keys = new[] { one, other }
+            .OfType<JsonObject>()
+            .SelectMany(each => each.Select(field => field.Key))
+            .Distinct();
+        return keys.SelectMany(key => Differences($"{path}.{key}", one?[key], other?[key], depth - 1));
     }
 
     private static KvClusterSpec? Overlay(string[] fields, string? stored, KvClusterSpec spec)
@@ -87,19 +99,36 @@ internal static class MemberSettings
         }
     }
 
+    /// <summary>Gives the listed fields of <paramref name="to"/> the values that they have in <paramref name="from"/>,
+    /// and returns <paramref name="to"/>. A field that the source lacks is removed from the target.</summary>
+    /// <param name="fields">Paths of one or two names, such as <c>image</c> or <c>auth.jwt</c>.</param>
     private static JsonObject Copy(string[] fields, JsonObject from, JsonObject to)
     {
         foreach (string[] path in fields.Select(field => field.Split('.')))
         {
-            JsonObject? ParentIn(JsonObject root) => path.Length == 1 ? root : root[path[0]] as JsonObject;
-            if (ParentIn(from)?[path[^1]] is { } value)
-                (ParentIn(to) ?? (to[path[0]] = new JsonObject()))[path[^1]] = value.DeepClone();
-            else
-                ParentIn(to)?.Remove(path[^1]);
+            string name = path[^1];
+            JsonNode? value = ParentOf(path, from)?[name];
+            JsonObject? targetParent = ParentOf(path, to);
+            if (value is null)
+            {
+                targetParent?.Remove(name);
+                continue;
+            }
+
+            if (targetParent is null)
+            {
+                targetParent = [];
+                to[path[0]] = targetParent;
+            }
+
+            targetParent[name] = value.DeepClone();
         }
 
         return to;
     }
+
+    private static JsonObject? ParentOf(string[] path, JsonObject root) =>
+        path.Length == 1 ? root : root[path[0]] as JsonObject;
 
     private static JsonObject NodeOf(KvClusterSpec spec) => KubernetesJson.SerializeToNode(spec).AsObject();
 }

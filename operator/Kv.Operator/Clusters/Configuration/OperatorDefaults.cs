@@ -6,7 +6,8 @@ namespace Kv.Operator.Clusters.Configuration;
 /// <summary>Operator-wide settings that apply to all clusters.</summary>
 public sealed record OperatorDefaults
 {
-    /// <summary>Without a registry, this name stands for Docker Hub, where the project publishes nothing.</summary>
+    /// <summary>The default repository of the kv-node image. The name has no registry, so Kubernetes looks for it on
+    /// Docker Hub, where the project publishes nothing.</summary>
     public const string UnpublishedRepository = "kvoperator/kv-node";
 
     /// <summary>The kv-node image without a tag. The version is used as the tag.</summary>
@@ -32,7 +33,8 @@ public sealed record OperatorDefaults
     /// <summary>The networks in which etcd clusters can be adopted; null allows all.</summary>
     public AddressRanges? AdoptionRanges { get; init; }
 
-    /// <summary>Tells this Kubernetes from others: a hash of its API server's CA.</summary>
+    /// <summary>A hash of the API server's CA, which distinguishes the Kubernetes cluster that the operator runs in
+    /// from other Kubernetes clusters.</summary>
     public string KubernetesId { get; init; } = "";
 
     /// <summary>The namespace of the operator's pods, which the members' NetworkPolicies must admit.</summary>

@@ -7,7 +7,7 @@ namespace Kv.Operator.Clusters.Configuration;
 /// change takes several steps, which <see cref="Clusters.Planning.Rules.TlsRules"/> describes.</summary>
 internal static class TlsInForce
 {
-    /// <summary>The state that the spec asks for.</summary>
+    /// <summary>Returns the TLS state of the client and peer ports that the spec asks for.</summary>
     public static TlsRecord Wanted(KvClusterSpec spec) => new(
         new TlsState(spec.Tls?.Client switch
         {
@@ -17,7 +17,8 @@ internal static class TlsInForce
         }),
         new TlsState(spec.Tls?.Peer is null ? TlsMode.Plain : TlsMode.Tls));
 
-    /// <summary>Null until the cluster has formed.</summary>
+    /// <summary>Returns the TLS state of the ports that the status records; null until the cluster has
+    /// formed.</summary>
     public static TlsRecord? Recorded(KvClusterStatus? status) =>
         status?.Tls is { Client: { } client, Peer: { } peer } ? new TlsRecord(Read(client), Read(peer)) : null;
 
@@ -27,10 +28,12 @@ internal static class TlsInForce
         IssuerStep = state.Step == IssuerStep.None ? null : state.Step.ToString(),
     };
 
-    /// <summary>The settings for which certificates are kept in the given state; null if there are none.</summary>
+    /// <summary>Returns the TLS settings for which the operator must maintain certificates while the ports are in the
+    /// given state; null if neither port needs certificates.</summary>
     public static TlsSpec? Settings(V1KvCluster cluster, TlsRecord state)
     {
-        (TlsSpec? wanted, TlsSpec? before) = (cluster.Spec.Tls, cluster.Status?.Tls?.Settings);
+        TlsSpec? wanted = cluster.Spec.Tls;
+        TlsSpec? before = cluster.Status?.Tls?.Settings;
         var settings = new TlsSpec
         {
             Client = Choose(wanted?.Client, before?.Client, state.Client, HasNewIssuer(cluster, TlsPort.Client)),
@@ -39,16 +42,20 @@ internal static class TlsInForce
         return settings is { Client: null, Peer: null } ? null : settings;
     }
 
-    public static bool HasNewIssuer(V1KvCluster cluster, TlsPort port) =>
-        SourceOf(cluster.Spec.Tls, port) is { } wanted && SourceOf(cluster.Status?.Tls?.Settings, port) is { } before &&
-        wanted != before;
+    public static bool HasNewIssuer(V1KvCluster cluster, TlsPort port)
+    {
+        string? wanted = SourceOf(cluster.Spec.Tls, port);
+        string? before = SourceOf(cluster.Status?.Tls?.Settings, port);
+        return wanted is not null && before is not null && wanted != before;
+    }
 
     private static T? Choose<T>(T? wanted, T? before, TlsState state, bool hasNewIssuer)
         where T : class
     {
         if (wanted is null)
             return state.HasCertificates ? before : null;
-        return hasNewIssuer && state.UsesTls && state.Step != IssuerStep.Trusting ? before : wanted;
+        bool keepsOldIssuer = hasNewIssuer && state.UsesTls && state.Step != IssuerStep.Trusting;
+        return keepsOldIssuer ? before : wanted;
     }
 
     private static string? SourceOf(TlsSpec? tls, TlsPort port) => (port, tls) switch

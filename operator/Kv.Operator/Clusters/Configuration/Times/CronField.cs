@@ -22,7 +22,11 @@ internal readonly record struct CronField(ulong Bits, bool IsAny)
             if (parts.Length == 2)
             {
                 step = NumberOf(parts[1]);
-                to = parts[0].Contains('-', StringComparison.Ordinal) || parts[0] == "*" ? to : maximum;
+
+                // A single value with a step, such as 5/10, runs from that value up to the maximum.
+                bool isSingleValue = parts[0] != "*" && !parts[0].Contains('-', StringComparison.Ordinal);
+                if (isSingleValue)
+                    to = maximum;
             }
 
             if (parts.Length > 2 || step == 0 || from > to)

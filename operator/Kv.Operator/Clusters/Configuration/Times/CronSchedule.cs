@@ -12,10 +12,12 @@ public sealed class CronSchedule
 
     private static readonly string[] Weekdays = ["SUN", "MON", "TUE", "WED", "THU", "FRI", "SAT"];
 
-    /// <summary>Leap days are at most eight years apart.</summary>
+    /// <summary>How many years ahead to search for the next run. The rarest valid date is February 29, and leap days
+    /// are at most eight years apart.</summary>
     private const int YearsMax = 9;
 
-    /// <summary>No change of UTC offset exceeds a day.</summary>
+    /// <summary>How far to search around a change of a time zone's UTC offset. No such change moves the clocks by more
+    /// than a day.</summary>
     private static readonly TimeSpan ChangeMax = TimeSpan.FromHours(25);
 
     private readonly CronField _minutes;
@@ -64,11 +66,12 @@ public sealed class CronSchedule
         DateTime wall = WallOf(after);
         bool isNearChange = _zone.GetUtcOffset(after - ChangeMax) != _zone.GetUtcOffset(after + ChangeMax);
         DateTime from = isNearChange ? wall - ChangeMax : wall;
+        TimeSpan searchMargin = isNearChange ? ChangeMax : TimeSpan.Zero;
+        int lastYear = wall.Year + YearsMax;
         DateTimeOffset? best = null;
-        for (DateTime? next = NextWall(from, wall.Year + YearsMax); next is { } time;
-            next = NextWall(time, wall.Year + YearsMax))
+        for (DateTime? next = NextWall(from, lastYear); next is { } time; next = NextWall(time, lastYear))
         {
-            if (best is { } found && time > WallOf(found) + (isNearChange ? ChangeMax : TimeSpan.Zero))
+            if (best is { } found && time > WallOf(found) + searchMargin)
                 break;
             foreach (DateTimeOffset moment in MomentsOf(time))
             {
@@ -83,7 +86,8 @@ public sealed class CronSchedule
     /// <summary>The last run in an interval, including its end; null if there is none.</summary>
     public DateTimeOffset? LastWithin(DateTimeOffset after, DateTimeOffset until)
     {
-        // Start near the end if possible, because a long interval may contain very many runs.
+        // If the last two hours of the interval contain a run, the search starts there, because a long interval may
+        // contain very many runs.
         DateTimeOffset near = until - TimeSpan.FromHours(2);
         DateTimeOffset from = near > after && Next(near) <= until ? near : after;
         DateTimeOffset? last = null;
@@ -94,6 +98,8 @@ public sealed class CronSchedule
 
     private DateTime WallOf(DateTimeOffset moment) => TimeZoneInfo.ConvertTime(moment, _zone).DateTime;
 
+    /// <summary>Returns the moments at which the schedule runs for a matching local time. A change of daylight saving
+    /// time can skip a local time or repeat it, so there may be no moment, one or two.</summary>
     private IEnumerable<DateTimeOffset> MomentsOf(DateTime wall)
     {
         bool isByInterval = _minutes.IsAny || _hours.IsAny;
