@@ -10,9 +10,12 @@ namespace Kv.Operator.Clusters.Volumes;
 /// deletion of a node, and with it of its local volumes.</summary>
 public sealed class LastMemberGuard
 {
-    /// <summary>Cached by PersistentVolume name, because a volume's node affinity does not change.</summary>
+    /// <summary>Caches, by the name of a PersistentVolume, whether that volume is on a node's own disk. An entry never
+    /// expires, because a volume's node affinity does not change.</summary>
     private readonly Dictionary<string, bool> _isLocal = [];
 
+    /// <summary>Whether the cluster's only member must be protected from eviction, because its volume is on a node's
+    /// own disk, or its claim is being deleted. <see cref="RefreshAsync"/> updates the value.</summary>
     public bool IsPinned { get; private set; }
 
     public async Task RefreshAsync(
@@ -22,18 +25,26 @@ public sealed class LastMemberGuard
         int voters,
         CancellationToken cancellationToken)
     {
-        bool isPinned = false;
-        if (Math.Max(voters, layout.Spec.Replicas) == 1 && layout.Spec.Disruption is not { Enabled: false })
+        bool hasSingleMember = Math.Max(voters, layout.Spec.Replicas) == 1;
+        bool hasDisruptionBudget = layout.Spec.Disruption is not { Enabled: false };
+        if (!hasSingleMember || !hasDisruptionBudget)
         {
-            foreach (V1PersistentVolumeClaim claim in await objects.VolumesOfAsync(
-                layout.Namespace, layout.Name, cancellationToken))
-            {
-                if (claim.GetAnnotation(Names.ClusterUid) == layout.Uid && claim.GetLabel(Names.Retained) is null)
-                {
-                    isPinned |= claim.DeletionTimestamp() is not null
-                        || await IsLocalAsync(client, claim, cancellationToken);
-                }
-            }
+            IsPinned = false;
+            return;
+        }
+
+        bool isPinned = false;
+        var claims = await objects.VolumesOfAsync(layout.Namespace, layout.Name, cancellationToken);
+        foreach (V1PersistentVolumeClaim claim in claims)
+        {
+            bool isInUse =
+                claim.GetAnnotation(Names.ClusterUid) == layout.Uid && claim.GetLabel(Names.Retained) is null;
+            if (!isInUse)
+                continue;
+            if (claim.DeletionTimestamp() is not null)
+                isPinned = true;
+            else
+                isPinned |= await IsLocalAsync(client, claim, cancellationToken);
         }
 
         IsPinned = isPinned;
@@ -54,7 +65,8 @@ public sealed class LastMemberGuard
         }
         catch (KubernetesException exception) when (exception.IsForbidden)
         {
-            return _isLocal[name] = false; // a namespace-scoped operator may lack this permission
+            // An operator that is limited to some namespaces may lack the permission to read PersistentVolumes.
+            return _isLocal[name] = false;
         }
     }
 }

@@ -11,12 +11,15 @@ using Kv.Operator.Resources.MemberPods;
 
 namespace Kv.Operator.Clusters.Volumes;
 
-/// <summary>Manages the claims of spec.storage.log. The planner sees only a member's data claim; the log claim is
-/// retained or deleted with it. The log claim is created first and deleted last, so a data claim without its log claim
-/// has lost acknowledged writes.</summary>
+/// <summary>Manages the separate claims for the members' write-ahead logs, which spec.storage.log asks for. The planner
+/// sees only a member's data claim, and the log claim is retained or deleted with that claim. The log claim is created
+/// first and deleted last, so a member that has a data claim but no log claim has lost acknowledged writes.</summary>
 internal sealed class LogClaims(IKubernetesClient client)
 {
-    /// <exception cref="BlockedException">The name is taken.</exception>
+    /// <summary>Creates the claim for a member's write-ahead log, if the spec asks for one and it does not exist
+    /// yet.</summary>
+    /// <exception cref="BlockedException">A claim of that name exists, but is being deleted or belongs to another
+    /// cluster.</exception>
     public async Task CreateAsync(ClusterLayout layout, string member, CancellationToken cancellationToken)
     {
         if (layout.Spec.Storage.Log is not { } spec)
@@ -25,8 +28,8 @@ internal sealed class LogClaims(IKubernetesClient client)
         claim.Metadata.Name = ClusterLayout.LogVolumeNameOf(member);
         claim.Spec.StorageClassName = spec.StorageClassName ?? claim.Spec.StorageClassName;
         claim.Spec.Resources!.Requests!["storage"] = new ExactQuantity(spec.Size);
-        V1PersistentVolumeClaim found = await FindAsync(layout, member, [], cancellationToken)
-            ?? await client.CreateAsync(claim, OwnWrites.Real, cancellationToken);
+        V1PersistentVolumeClaim? found = await FindAsync(layout, member, [], cancellationToken);
+        found ??= await client.CreateAsync(claim, OwnWrites.Real, cancellationToken);
         if (found.GetAnnotation(Names.ClusterUid) != layout.Uid || found.DeletionTimestamp() is not null)
         {
             throw new BlockedException(
@@ -36,30 +39,39 @@ internal sealed class LogClaims(IKubernetesClient client)
         }
     }
 
-    /// <summary>Call it after the member's data claim has been deleted.</summary>
+    /// <summary>Deletes the claim for a member's write-ahead log. Call this method only after the member's data claim
+    /// has been deleted, because a data claim without its log claim counts as lost data.</summary>
     public async Task DeleteAsync(ClusterLayout layout, string member, CancellationToken cancellationToken)
     {
-        if (layout.Spec.Storage.Log is not null &&
-            await FindAsync(layout, member, [], cancellationToken) is { } claim &&
-            claim.GetAnnotation(Names.ClusterUid) == layout.Uid)
-        {
+        if (layout.Spec.Storage.Log is null)
+            return;
+        V1PersistentVolumeClaim? claim = await FindAsync(layout, member, [], cancellationToken);
+        if (claim is not null && claim.GetAnnotation(Names.ClusterUid) == layout.Uid)
             await client.DeleteAsync(claim, cancellationToken);
-        }
     }
 
-    /// <param name="known">The claims with the cluster's label. A copy from another cluster lacks it.</param>
+    /// <summary>Whether a member's data claim needs a separate claim for the write-ahead log, and that log claim is
+    /// missing, is being deleted or has lost its volume.</summary>
+    /// <param name="known">The claims that have the cluster's label. A log claim that is not among them is read from
+    /// the API server, because a claim that was copied from another cluster lacks the label.</param>
     public async Task<bool> IsLostAsync(
         ClusterLayout layout,
         V1PersistentVolumeClaim data,
         IEnumerable<V1PersistentVolumeClaim> known,
-        CancellationToken cancellationToken) =>
-        data.GetAnnotation(Names.HasLogVolume) is not null && layout.IsMemberClaim(data.Name()) &&
-        await FindAsync(layout, ObservedStateReader.MemberOf(data), known, cancellationToken)
-            is null or { Metadata.DeletionTimestamp: not null } or { Status.Phase: "Lost" };
+        CancellationToken cancellationToken)
+    {
+        bool needsLogClaim = data.GetAnnotation(Names.HasLogVolume) is not null && layout.IsMemberClaim(data.Name());
+        if (!needsLogClaim)
+            return false;
+        V1PersistentVolumeClaim? log =
+            await FindAsync(layout, ObservedStateReader.MemberOf(data), known, cancellationToken);
+        return log is null or { Metadata.DeletionTimestamp: not null } or { Status.Phase: "Lost" };
+    }
 
-    /// <summary>Gives a log claim the cluster UID and the retained label of its data claim, and grows it to the size in
-    /// the spec. If both the data claim and the member are gone, the log claim is marked as retained.</summary>
-    /// <returns>Null if nothing needs to change.</returns>
+    /// <summary>Returns a changed copy of a log claim, which has the cluster UID and the retained label of the member's
+    /// data claim, and is grown to the size in the spec. If neither the data claim nor the member exists any more, the
+    /// log claim is labeled as retained.</summary>
+    /// <returns>The changed copy; null if the log claim needs no change.</returns>
     public static V1PersistentVolumeClaim? Follow(
         ClusterLayout layout, V1PersistentVolumeClaim log, IEnumerable<V1PersistentVolumeClaim> known)
     {
@@ -73,10 +85,12 @@ internal sealed class LogClaims(IKubernetesClient client)
         V1PersistentVolumeClaim changed = KubernetesJson.Clone(log);
         changed.SetAnnotation(Names.ClusterUid, layout.Uid);
         changed.SetLabel(Names.Retained, isRetained ? "true" : null);
-        if (!isRetained && layout.Spec.Storage.Log is { } spec && log.Status.Phase == "Bound" &&
-            new ExactQuantity(spec.Size).RoundUp() > log.Spec.Resources?.Requests?["storage"].RoundUp())
+        if (!isRetained && layout.Spec.Storage.Log is { } spec && log.Status.Phase == "Bound")
         {
-            changed.Spec.Resources!.Requests!["storage"] = new ExactQuantity(spec.Size);
+            long wantedBytes = new ExactQuantity(spec.Size).RoundUp();
+            long? requestedBytes = log.Spec.Resources?.Requests?["storage"].RoundUp();
+            if (wantedBytes > requestedBytes)
+                changed.Spec.Resources!.Requests!["storage"] = new ExactQuantity(spec.Size);
         }
 
         return KubernetesJson.Serialize(changed) == KubernetesJson.Serialize(log) ? null : changed;

@@ -12,22 +12,36 @@ internal sealed class StrandedVolumes(IKubernetesClient client, TimeProvider clo
     private const string NameField = "metadata.name";
     private const string SelectedNode = "volume.kubernetes.io/selected-node";
 
-    /// <summary>A rebooting machine's Node object may disappear for a while and then return with its disk.</summary>
+    /// <summary>The last parts of the node selector keys that are known to identify a single node.</summary>
+    private static readonly string[] NodeKeyNames = ["hostname", "node", "nodename", "nodeid", NameField];
+
+    /// <summary>How long a pod must be unschedulable before the operator checks whether its volume's node was deleted.
+    /// The delay exists because a rebooting machine's Node object may disappear for a while, and then return with its
+    /// disk.</summary>
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(5);
 
-    /// <summary>Whether a pending pod's volume is permanently unreachable from all nodes; null if the operator lacks
-    /// permission to check. If its nodes exist but are all down, also returns since when.</summary>
+    /// <summary>Checks whether a pod that has been unschedulable for some time has a local volume whose node no longer
+    /// exists.</summary>
+    /// <returns><c>IsStranded</c> is true if no node can reach the volume any more, and null if the operator lacks the
+    /// permission to check. <c>DownSince</c> is set only if the volume's nodes exist but are all down.</returns>
     public async Task<(bool? IsStranded, DateTimeOffset? DownSince)> FindAsync(
         ObservedPod observed, V1Pod pod, V1PersistentVolumeClaim? claim, CancellationToken cancellationToken)
     {
         V1PodCondition? scheduled = pod.Status.Conditions?.FirstOrDefault(each => each.Type == "PodScheduled");
-        bool mayBeStranded = observed.Problem == PodProblem.Unschedulable &&
-            claim?.Spec.VolumeName is { Length: > 0 } &&
-            scheduled?.LastTransitionTime is { } since && clock.GetUtcNow().UtcDateTime - since >= WaitTimeout;
-        return mayBeStranded ? await FindAsync(claim!, cancellationToken) : (false, null);
+        if (observed.Problem != PodProblem.Unschedulable || claim is null)
+            return (false, null);
+        bool isBound = claim.Spec.VolumeName is { Length: > 0 };
+        if (!isBound || scheduled?.LastTransitionTime is not { } since)
+            return (false, null);
+        if (clock.GetUtcNow().UtcDateTime - since < WaitTimeout)
+            return (false, null);
+        return await FindAsync(claim, cancellationToken);
     }
 
-    /// <summary>The same for a claim, whatever its pod does.</summary>
+    /// <summary>Checks whether a claim is bound to a local volume whose node no longer exists, regardless of the state
+    /// of any pod.</summary>
+    /// <returns><c>IsStranded</c> is true if no node can reach the volume any more, and null if the operator lacks the
+    /// permission to check. <c>DownSince</c> is set only if the volume's nodes exist but are all down.</returns>
     public async Task<(bool? IsStranded, DateTimeOffset? DownSince)> FindAsync(
         V1PersistentVolumeClaim claim, CancellationToken cancellationToken)
     {
@@ -45,8 +59,10 @@ internal sealed class StrandedVolumes(IKubernetesClient client, TimeProvider clo
                     nodes.AddRange(await NodesAsync(host.Key, value, cancellationToken));
             }
 
-            DateTimeOffset?[] down = [.. nodes.Select(NodeHealth.DownSince)];
-            return (hosts.Length > 0 && nodes.Count == 0, down.All(each => each is not null) ? down.Max() : null);
+            bool isStranded = hosts.Length > 0 && nodes.Count == 0;
+            DateTimeOffset?[] downSince = [.. nodes.Select(NodeHealth.DownSince)];
+            bool areAllDown = downSince.All(each => each is not null);
+            return (isStranded, areAllDown ? downSince.Max() : null);
         }
         catch (KubernetesException exception) when (exception.IsForbidden)
         {
@@ -58,33 +74,53 @@ internal sealed class StrandedVolumes(IKubernetesClient client, TimeProvider clo
     public static bool IsLocal(V1PersistentVolume? volume, V1PersistentVolumeClaim claim) =>
         volume?.Spec.HostPath is not null || HostsOf(volume, claim.GetAnnotation(SelectedNode)).Length > 0;
 
-    /// <summary>The requirements that pin a volume to named nodes; empty if other nodes can reach it too.</summary>
+    /// <summary>Returns the node affinity requirements that tie a volume to specific nodes, one for each term of the
+    /// affinity. The result is empty if other nodes can reach the volume too.</summary>
     private static V1NodeSelectorRequirement[] HostsOf(V1PersistentVolume? volume, string? selectedNode)
     {
         IList<V1NodeSelectorTerm> terms = volume?.Spec.NodeAffinity?.Required?.NodeSelectorTerms ?? [];
-        V1NodeSelectorRequirement[] named =
-        [
-            .. terms.SelectMany(term => (term.MatchExpressions ?? []).Concat(term.MatchFields ?? [])
-                .Where(each => each.OperatorProperty == "In" && NamesNode(each, selectedNode)).Take(1)),
-        ];
-        return named.Length == terms.Count ? named : [];
+        var requirements = new List<V1NodeSelectorRequirement>();
+        foreach (V1NodeSelectorTerm term in terms)
+        {
+            V1NodeSelectorRequirement? namingNode = (term.MatchExpressions ?? [])
+                .Concat(term.MatchFields ?? [])
+                .FirstOrDefault(each => each.OperatorProperty == "In" && NamesNode(each, selectedNode));
+
+            // The terms are alternatives, so a single term that names no node lets other nodes reach the volume.
+            if (namingNode is null)
+                return [];
+            requirements.Add(namingNode);
+        }
+
+        return [.. requirements];
     }
 
-    /// <summary>Each CSI driver has its own topology key. Zones and racks do not count: their volumes outlive their
-    /// last node.</summary>
-    private static bool NamesNode(V1NodeSelectorRequirement requirement, string? selectedNode) =>
-        requirement.Key.Split('/')[^1] is "hostname" or "node" or "nodename" or "nodeid" or NameField ||
-        (requirement.Values is [{ } only] && only == selectedNode);
+    /// <summary>Whether a node affinity requirement selects specific nodes. Each CSI driver has its own topology key,
+    /// so the method accepts several keys, and also any requirement whose only value is the node that the scheduler
+    /// selected. Zones and racks do not count, because their volumes outlive their last node.</summary>
+    private static bool NamesNode(V1NodeSelectorRequirement requirement, string? selectedNode)
+    {
+        string keyName = requirement.Key.Split('/')[^1];
+        if (NodeKeyNames.Contains(keyName, StringComparer.Ordinal))
+            return true;
+        return requirement.Values is [{ } onlyValue] && onlyValue == selectedNode;
+    }
 
-    /// <summary>A node that has just registered again lacks the driver's label, so its name counts too.</summary>
+    /// <summary>Returns the nodes that have this label. If there are none, the method looks for a node whose name is
+    /// the label's value, because a node that has just registered again still lacks the CSI driver's label.</summary>
     private async Task<IList<V1Node>> NodesAsync(string key, string value, CancellationToken cancellationToken)
     {
-        IList<V1Node> labelled = key == NameField
-            ? []
-            : await client.ListAsync<V1Node>(labelSelector: $"{key}={value}", cancellationToken: cancellationToken);
-        return labelled.Count == 0
-            && await client.GetAsync<V1Node>(value, cancellationToken: cancellationToken) is { } named
-            ? [named]
-            : labelled;
+        if (key != NameField)
+        {
+            IList<V1Node> labelled =
+                await client.ListAsync<V1Node>(labelSelector: $"{key}={value}", cancellationToken: cancellationToken);
+            if (labelled.Count > 0)
+                return labelled;
+        }
+
+        V1Node? named = await client.GetAsync<V1Node>(value, cancellationToken: cancellationToken);
+        if (named is null)
+            return [];
+        return [named];
     }
 }

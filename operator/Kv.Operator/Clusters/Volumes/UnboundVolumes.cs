@@ -10,7 +10,8 @@ internal static class UnboundVolumes
 {
     private const string DefaultClass = "storageclass.kubernetes.io/is-default-class";
 
-    /// <summary>Returns the pod with the cause added to its problem description.</summary>
+    /// <summary>If the pod cannot be scheduled because its claim's storage class does not exist, returns the pod with
+    /// that cause added to its problem text. Otherwise returns the pod unchanged.</summary>
     public static async Task<ObservedPod> ExplainAsync(
         ObservedPod pod, V1PersistentVolumeClaim? claim, IKubernetesClient client, CancellationToken cancellationToken)
     {
@@ -19,20 +20,20 @@ internal static class UnboundVolumes
         if (!isWaiting)
             return pod;
 
-        string? missing = await MissingAsync(claim!.Spec.StorageClassName, client, cancellationToken);
+        string? missing = await DescribeMissingClassAsync(claim!.Spec.StorageClassName, client, cancellationToken);
         return missing is null ? pod : pod with { ProblemText = $"{pod.ProblemText} ({missing})" };
     }
 
-    private static async Task<string?> MissingAsync(
+    private static async Task<string?> DescribeMissingClassAsync(
         string? storageClass, IKubernetesClient client, CancellationToken cancellationToken)
     {
         try
         {
             if (storageClass is not null)
             {
-                return await client.GetAsync<V1StorageClass>(storageClass, cancellationToken: cancellationToken) is null
-                    ? $"there is no storage class {storageClass}"
-                    : null;
+                V1StorageClass? found =
+                    await client.GetAsync<V1StorageClass>(storageClass, cancellationToken: cancellationToken);
+                return found is null ? $"there is no storage class {storageClass}" : null;
             }
 
             var classes = await client.ListAsync<V1StorageClass>(cancellationToken: cancellationToken);
@@ -42,7 +43,8 @@ internal static class UnboundVolumes
         }
         catch (KubernetesException exception) when (exception.IsForbidden)
         {
-            return null; // a namespace-scoped operator may lack this permission
+            // An operator that is limited to some namespaces may lack the permission to read StorageClasses.
+            return null;
         }
     }
 }
