@@ -11,19 +11,23 @@ namespace Kv.Operator.Clusters.Adoption;
 /// same form, so the API server is asked whether the KvCluster exists.</summary>
 internal static partial class AdoptionOwners
 {
+    /// <summary>Returns one problem for each KvCluster that owns, or may own, some of the given etcd members.</summary>
     /// <param name="others">The members that the adoption would remove.</param>
     public static async Task<List<(BlockReason, string)>> FindAsync(
         IKubernetesClient client, MemberListItem[] others, CancellationToken cancellationToken)
     {
         List<(BlockReason, string)> found = [];
-        IEnumerable<(string, string)> owners = others.Select(line => MemberUrl().Match(line.PeerUrl))
-            .Where(url => url.Success).Select(url => (url.Groups["name"].Value, url.Groups["space"].Value));
+        IEnumerable<(string, string)> owners = others
+            .Select(member => MemberUrl().Match(member.PeerUrl))
+            .Where(url => url.Success)
+            .Select(url => (url.Groups["name"].Value, url.Groups["space"].Value));
         foreach ((string name, string space) in owners.Distinct())
         {
             string owner = $"the KvCluster {name} in the namespace {space}";
             try
             {
-                if (await client.GetAsync<V1KvCluster>(name, space, cancellationToken) is not null)
+                V1KvCluster? cluster = await client.GetAsync<V1KvCluster>(name, space, cancellationToken);
+                if (cluster is not null)
                 {
                     found.Add((BlockReason.EtcdMismatch,
                         $"spec.bootstrap.fromEtcd.endpoints leads to members of {owner}, which cannot be adopted. " +

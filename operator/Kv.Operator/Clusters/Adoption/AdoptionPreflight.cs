@@ -7,13 +7,15 @@ using Kv.Operator.Members;
 
 namespace Kv.Operator.Clusters.Adoption;
 
-/// <summary>Finds what would stall an adoption or cut off etcd's clients, before the first member is added.</summary>
+/// <summary>Finds the problems that would stall the adoption of an etcd cluster, or cut off etcd's clients. These
+/// checks run before the operator adds its first member to that cluster.</summary>
 internal sealed class AdoptionPreflight(IKubernetesClient client, ClusterLayout layout)
 {
     private readonly List<(BlockReason Kind, string Text)> _found = [];
 
     /// <param name="members">etcd's member list; empty if no member returned it.</param>
-    /// <param name="token">A token that etcd has issued; null if the operator needed none.</param>
+    /// <param name="token">An authentication token that etcd has issued to the operator; null if the operator did not
+    /// need to log in.</param>
     public async Task<List<(BlockReason Kind, string Text)>> RunAsync(
         MemberListItem[] members, MemberReport[] reports, string? token, CancellationToken cancellationToken)
     {
@@ -22,19 +24,27 @@ internal sealed class AdoptionPreflight(IKubernetesClient client, ClusterLayout 
         await CheckTokensAsync(token, cancellationToken);
         foreach (string name in ServiceAliases.Of(layout))
         {
-            if (await client.GetAsync<V1Service>(name, layout.Namespace, cancellationToken) is { } service)
+            V1Service? service = await client.GetAsync<V1Service>(name, layout.Namespace, cancellationToken);
+            if (service is not null)
                 Mismatch(ServiceAliases.ProblemOf(service, layout));
         }
 
-        string[] urls = [.. members.SelectMany(line => line.ClientUrls)];
-        if (ServiceAliases.Of(layout).Count > 0 && urls.Length > 0 &&
-            !urls.Any(url => url.StartsWith($"{layout.ClientScheme}:", StringComparison.Ordinal)))
+        CheckClientScheme(members);
+        return _found;
+    }
+
+    /// <summary>Checks that etcd's clients use the same scheme (http or https) as the new members, because the alias
+    /// Services will lead those clients to the new members.</summary>
+    private void CheckClientScheme(MemberListItem[] members)
+    {
+        string[] urls = [.. members.SelectMany(member => member.ClientUrls)];
+        if (ServiceAliases.Of(layout).Count == 0 || urls.Length == 0)
+            return;
+        if (!urls.Any(url => url.StartsWith($"{layout.ClientScheme}:", StringComparison.Ordinal)))
         {
             Mismatch($"etcd's clients connect to {urls[0]}, so they could not use the aliases. " +
                 $"Recreate this KvCluster {(layout.HasClientTls ? "without" : "with")} spec.tls.client.");
         }
-
-        return _found;
     }
 
     private void CheckMembers(MemberListItem[] members, MemberReport[] reports)
@@ -72,12 +82,15 @@ internal sealed class AdoptionPreflight(IKubernetesClient client, ClusterLayout 
                 "Raise spec.storage.size or spec.storage.quota, or compact and defragment etcd.");
         }
 
-        Version? runs = VersionSteps.OfImage(layout.Images.ForMembers) is { } tag ? Releases.EtcdVersionOf(tag) : null;
+        Version? runs = Releases.EtcdVersionOf(VersionSteps.OfImage(layout.Images.ForMembers));
         Version? cluster = reports.Max(report => VersionSteps.Parse(report.Answer.ClusterVersion));
         if (runs is not null && cluster is not null && VersionSteps.IsLater(cluster, runs))
             Mismatch($"A member that reports {runs} cannot join a cluster of version {cluster}. Raise spec.version.");
     }
 
+    /// <summary>Checks that the new members will accept the authentication tokens that etcd issues. If etcd issues
+    /// JWTs, spec.auth.jwt must name the same key and signing method. If it issues simple tokens, spec.auth.jwt must
+    /// not be set.</summary>
     private async Task CheckTokensAsync(string? token, CancellationToken cancellationToken)
     {
         string? method = token is null ? null : JwtCheck.MethodOf(token);

@@ -17,10 +17,12 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
     /// <summary>The etcd minor versions that kv-node is known to be able to join.</summary>
     private static readonly Version[] Known = [new(3, 5), new(3, 6), new(3, 7)];
 
-    /// <summary>The operator's name for a member that it does not manage.</summary>
+    /// <summary>Returns the name that the operator uses for a member that it does not manage: a tilde and the member's
+    /// ID in hexadecimal.</summary>
     public static string NameOf(ulong id) => "~" + id.ToString("x", CultureInfo.InvariantCulture);
 
-    /// <summary>Returns null if no adoption is in progress.</summary>
+    /// <summary>Queries the original members of the etcd cluster that is being adopted, and finds the problems that
+    /// block the adoption. Returns null if no adoption is in progress.</summary>
     /// <param name="ours">The responses of the operator's own members in this reconcile.</param>
     public async Task<SourceObservation?> LookAsync(
         ClusterLayout layout,
@@ -29,46 +31,64 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
         IReadOnlyList<MemberReport> ours,
         CancellationToken cancellationToken)
     {
-        bool isAsked = desired is { Adopts: true, IsDeleting: false, Problem: null } && record.AdoptedAt is null;
-        if (!isAsked)
+        bool wantsAdoption = desired is { Adopts: true, IsDeleting: false, Problem: null };
+        if (!wantsAdoption || record.AdoptedAt is not null)
             return null;
 
-        MemberListItem[]? others = OthersIn(layout, record.ClusterId, ours);
-        if (others is { Length: 0 })
+        // If the operator's own members list no other members, all original etcd members have left, and there is no
+        // etcd to query.
+        MemberListItem[]? originals = OriginalMembersIn(layout, record.ClusterId, ours);
+        if (originals is { Length: 0 })
             return new SourceObservation(new ObservedSource(record.ClusterId), [], []);
 
         EtcdSource spec = layout.Spec.Bootstrap!.FromEtcd!;
-        (TlsCredentials? trust, string? problem) = await TrustAsync(layout, spec, cancellationToken);
+        (TlsCredentials? trust, string? problem) = await ReadCredentialsAsync(layout, spec, cancellationToken);
         if (problem is not null)
             return new SourceObservation(Summarize(0, [(BlockReason.EtcdUntrusted, problem)]), [], []);
 
+        // The endpoints in the spec are queried first, because they supply the cluster ID and the member list if those
+        // are not known yet.
         AddressRanges? ranges = layout.Defaults.AdoptionRanges;
-        Asked[] named = await AskAsync(spec.Endpoints, trust, ranges, cancellationToken);
-        ulong id = record.ClusterId != 0
+        QueryResult[] configured = await AskAsync(spec.Endpoints, trust, ranges, cancellationToken);
+        MemberReport[] configuredReports = [.. configured.Select(each => each.Report).OfType<MemberReport>()];
+        ulong clusterId = record.ClusterId != 0
             ? record.ClusterId
-            : named.Select(each => each.Report?.Answer.ClusterId ?? 0).FirstOrDefault(each => each != 0);
-        others ??= OthersIn(layout, id, [.. named.Select(each => each.Report).OfType<MemberReport>()]);
-        Asked[] all =
-            [.. named, .. await AskAsync(UrlsOfUnreached(others ?? [], spec, named), trust, ranges, cancellationToken)];
-        Asked[] good =
+            : configuredReports.Select(report => report.Answer.ClusterId).FirstOrDefault(id => id != 0);
+        originals ??= OriginalMembersIn(layout, clusterId, configuredReports);
+        MemberListItem[] listed = originals ?? [];
+
+        // Members that did not respond at the spec's endpoints are queried at the client URLs that they advertise.
+        QueryResult[] advertised =
+            await AskAsync(UrlsOfUnreached(listed, spec, configured), trust, ranges, cancellationToken);
+        QueryResult[] all = [.. configured, .. advertised];
+        QueryResult[] reachable =
         [
-            .. all.Where(each => each.Report is { } report && report.Answer.ClusterId == id &&
-                    (others is null || others.Any(line => line.Id == report.Answer.Id)))
+            .. all.Where(each => IsFromOriginalMember(each.Report, clusterId, originals))
                 .DistinctBy(each => each.Report!.Answer.Id),
         ];
-        string? advice = all.Any(each => each.Problem is { IsDenied: true }) ? access.OnDeniedBySource(layout) : null;
-        List<(BlockReason, string)> found =
-        [
-            .. await AdoptionOwners.FindAsync(client, others ?? [], cancellationToken),
-            .. Judge(id, record.ClusterId, named, good, advice),
-            .. JudgePeers(layout, others ?? []),
-        ];
+
+        bool wasDenied = all.Any(each => each.Problem is { IsDenied: true });
+        string? loginAdvice = wasDenied ? access.OnDeniedBySource(layout) : null;
+        List<(BlockReason, string)> found = await AdoptionOwners.FindAsync(client, listed, cancellationToken);
+        found.AddRange(FindProblems(clusterId, record.ClusterId, configured, reachable, loginAdvice));
+        found.AddRange(FindPeerSchemeProblems(layout, listed));
         if (record.ClusterId == 0)
-            found.AddRange(await PreflightAsync(layout, others ?? [], good, cancellationToken));
+            found.AddRange(await PreflightAsync(layout, listed, reachable, cancellationToken));
         return new SourceObservation(
-            Summarize(id, found),
-            [.. good.Select(each => each.Endpoint with { Member = NameOf(each.Report!.Answer.Id) })],
-            [.. good.Select(each => Rename(each.Report!))]);
+            Summarize(clusterId, found),
+            [.. reachable.Select(each => each.Endpoint with { Member = NameOf(each.Report!.Answer.Id) })],
+            [.. reachable.Select(each => Rename(each.Report!))]);
+    }
+
+    /// <summary>Whether a response came from one of the original members of the etcd cluster that is being
+    /// adopted.</summary>
+    /// <param name="originals">The original members. If this is null, the member list is not known, and any member with
+    /// the right cluster ID counts.</param>
+    private static bool IsFromOriginalMember(MemberReport? report, ulong clusterId, MemberListItem[]? originals)
+    {
+        if (report is null || report.Answer.ClusterId != clusterId)
+            return false;
+        return originals is null || originals.Any(member => member.Id == report.Answer.Id);
     }
 
     private static ObservedSource Summarize(ulong id, List<(BlockReason Kind, string Text)> found)
@@ -84,34 +104,54 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
     }
 
     private async Task<List<(BlockReason, string)>> PreflightAsync(
-        ClusterLayout layout, MemberListItem[] others, Asked[] good, CancellationToken cancellationToken)
+        ClusterLayout layout, MemberListItem[] originals, QueryResult[] reachable, CancellationToken cancellationToken)
     {
         List<(BlockReason, string)> found = [];
+        string? denial = await FindLeaderDenialAsync(reachable, cancellationToken);
+        if (denial is not null)
+        {
+            found.Add((BlockReason.EtcdUnreachable,
+                $"etcd denied the operator access: {denial}. {access.OnDeniedBySource(layout)}"));
+        }
+
+        MemberReport[] reports = [.. reachable.Select(each => each.Report!)];
+        var preflight = new AdoptionPreflight(client, layout);
+        found.AddRange(await preflight.RunAsync(originals, reports, access.Login?.Token, cancellationToken));
+        return found;
+    }
+
+    /// <summary>Asks etcd's leader whether the operator's login has the root role. This separate query is needed
+    /// because some etcd versions return their status to any caller.</summary>
+    /// <returns>The error with which the leader denies access; null if it does not, or if no leader is
+    /// reachable.</returns>
+    private async Task<string?> FindLeaderDenialAsync(QueryResult[] reachable, CancellationToken cancellationToken)
+    {
+        QueryResult? leader = Array.Find(reachable, each => each.Report!.Answer.LeaderId == each.Report.Answer.Id);
+        if (leader is null)
+            return null;
         try
         {
-            // Some versions tell any caller their status, so only this shows whether the login is good enough.
-            if (Array.Find(good, each => each.Report!.Answer.LeaderId == each.Report.Answer.Id) is { } leader &&
-                (await calls.AskAsync(leader.Endpoint, cancellationToken))?.Denial is { } denial)
-            {
-                throw new MemberCallException(denial);
-            }
+            MemberReport? report = await calls.AskAsync(leader.Endpoint, cancellationToken);
+            return report?.Denial;
         }
         catch (MemberCallException exception)
         {
-            found.Add((BlockReason.EtcdUnreachable,
-                $"etcd denied the operator access: {exception.Message}. {access.OnDeniedBySource(layout)}"));
+            return exception.Message;
         }
-
-        MemberReport[] reports = [.. good.Select(each => each.Report!)];
-        var preflight = new AdoptionPreflight(client, layout);
-        return [.. found, .. await preflight.RunAsync(others, reports, access.Login?.Token, cancellationToken)];
     }
 
-    /// <param name="advice">What to do about a rejected login; null if none was rejected.</param>
-    private static IEnumerable<(BlockReason, string)> Judge(
-        ulong id, ulong latched, Asked[] named, Asked[] good, string? advice)
+    /// <summary>Finds the problems that the responses of the etcd members show: an endpoint of another cluster, an
+    /// unsupported version, no reachable member, or no quorum.</summary>
+    /// <param name="recordedId">The cluster ID in the KvCluster's status; 0 if none has been recorded yet.</param>
+    /// <param name="configured">The results of querying the endpoints in the spec.</param>
+    /// <param name="reachable">One response from each original member that responded.</param>
+    /// <param name="loginAdvice">The advice for users about a rejected login; null if no login was rejected.</param>
+    private static IEnumerable<(BlockReason, string)> FindProblems(
+        ulong id, ulong recordedId, QueryResult[] configured, QueryResult[] reachable, string? loginAdvice)
     {
-        if (Array.Find(named, each => each.Report is { } report && report.Answer.ClusterId != id) is { } another)
+        QueryResult? another =
+            Array.Find(configured, each => each.Report is { } report && report.Answer.ClusterId != id);
+        if (another is not null)
         {
             string theirs = RecordConverter.FormatId(another.Report!.Answer.ClusterId);
             yield return (BlockReason.EtcdIsAnother,
@@ -119,7 +159,8 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
                 $"{RecordConverter.FormatId(id)}. Check spec.bootstrap.fromEtcd.endpoints.");
         }
 
-        if (Array.Find(good, each => !IsKnown(each.Report!.Answer.Version))?.Report!.Answer is { } unknown)
+        QueryResult? unsupported = Array.Find(reachable, each => !IsKnown(each.Report!.Answer.Version));
+        if (unsupported?.Report?.Answer is { } unknown)
         {
             string known = string.Join(", ", Known.Select(version => version.ToString(fieldCount: 2)));
             yield return (BlockReason.EtcdUnsupported,
@@ -127,34 +168,40 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
                 $"Supported versions: {known}.");
         }
 
-        Asked? silent = Array.Find(named, each => each.Problem is { IsUntrusted: true })
-            ?? Array.Find(named, each => each.Problem is { IsDenied: true })
-            ?? Array.Find(named, each => each.Problem is not null);
-        if (good.Length == 0 && silent is { Problem: { } problem })
+        // Only one failed query is reported. A rejected certificate or login comes first, because it names a more
+        // specific cause than a failed connection does.
+        QueryResult? silent = Array.Find(configured, each => each.Problem is { IsUntrusted: true })
+            ?? Array.Find(configured, each => each.Problem is { IsDenied: true })
+            ?? Array.Find(configured, each => each.Problem is not null);
+        if (reachable.Length == 0 && silent is { Problem: { } problem })
         {
             BlockReason reason = problem.IsUntrusted ? BlockReason.EtcdUntrusted : BlockReason.EtcdUnreachable;
-            yield return (reason, problem.IsDenied
-                ? $"The etcd member {silent.Endpoint.Address} denied the operator access: {problem.Message}. {advice}"
+            Uri address = silent.Endpoint.Address;
+            string message = problem.IsDenied
+                ? $"The etcd member {address} denied the operator access: {problem.Message}. {loginAdvice}"
                 : "The operator cannot connect to the etcd cluster. Check spec.bootstrap.fromEtcd. " +
-                    $"Error from {silent.Endpoint.Address}: {problem.Message}");
+                    $"Error from {address}: {problem.Message}";
+            yield return (reason, message);
         }
-        else if (latched == 0 && good.All(each => each.Report!.Members is null))
+        else if (recordedId == 0 && reachable.All(each => each.Report!.Members is null))
         {
             yield return (BlockReason.EtcdUnreachable,
                 "The reachable etcd members have no quorum. Repair the etcd cluster first.");
         }
     }
 
-    /// <summary>Checks that the original members use the same peer URL scheme. Otherwise a new member could never catch
-    /// up.</summary>
-    private static IEnumerable<(BlockReason, string)> JudgePeers(ClusterLayout layout, MemberListItem[] others)
+    /// <summary>Checks that the original etcd members use the same peer URL scheme (http or https) as the operator's
+    /// members, because a new member could otherwise never catch up. Only the first mismatch is reported.</summary>
+    private static IEnumerable<(BlockReason, string)> FindPeerSchemeProblems(
+        ClusterLayout layout, MemberListItem[] originals)
     {
         string what = layout.HasPeerTls
             ? "does not use TLS. Recreate this KvCluster without spec.tls.peer."
             : "uses TLS. Recreate this KvCluster with spec.tls.peer and certificates from etcd's peer CA.";
-        return others
-            .Where(line => !line.PeerUrl.StartsWith($"{layout.PeerScheme}:", StringComparison.OrdinalIgnoreCase))
-            .Take(1).Select(line => (BlockReason.EtcdUntrusted, $"The etcd cluster's peer URL {line.PeerUrl} {what}"));
+        return originals
+            .Where(member => !member.PeerUrl.StartsWith($"{layout.PeerScheme}:", StringComparison.OrdinalIgnoreCase))
+            .Take(1)
+            .Select(member => (BlockReason.EtcdUntrusted, $"The etcd cluster's peer URL {member.PeerUrl} {what}"));
     }
 
     private static bool IsKnown(string version) =>
@@ -164,27 +211,35 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
     private static MemberReport Rename(MemberReport report) =>
         report with { Answer = report.Answer with { Member = NameOf(report.Answer.Id) } };
 
-    /// <summary>The member list entries of the original members; null if no member returned the list.</summary>
-    private static MemberListItem[]? OthersIn(
-        ClusterLayout layout, ulong clusterId, IReadOnlyList<MemberReport> reports) =>
-        reports.Where(report => report.Answer.ClusterId == clusterId && report.Members is not null)
+    /// <summary>Returns the members of the etcd cluster that the operator does not manage, according to the member list
+    /// with the highest Raft term. Returns null if no member of that cluster returned a list.</summary>
+    private static MemberListItem[]? OriginalMembersIn(
+        ClusterLayout layout, ulong clusterId, IReadOnlyList<MemberReport> reports)
+    {
+        MemberReport? newest = reports
+            .Where(report => report.Answer.ClusterId == clusterId && report.Members is not null)
             .OrderByDescending(report => report.Answer.Term)
-            .FirstOrDefault()?.Members!
-            .Where(line => layout.MemberAt(line.PeerUrl) is null).ToArray();
+            .FirstOrDefault();
+        if (newest?.Members is not { } members)
+            return null;
+        return [.. members.Where(member => layout.MemberAt(member.PeerUrl) is null)];
+    }
 
     /// <summary>The advertised client URLs of members that did not respond at the spec's endpoints.</summary>
-    private static IEnumerable<string> UrlsOfUnreached(MemberListItem[] others, EtcdSource spec, Asked[] named) =>
-        others
-        .Where(line => named.All(each => each.Report?.Answer.Id != line.Id))
-        .SelectMany(line => line.ClientUrls)
-        .Where(url => Uri.TryCreate(url, UriKind.Absolute, out _))
-        .Except(spec.Endpoints).Distinct(StringComparer.Ordinal);
+    private static IEnumerable<string> UrlsOfUnreached(
+        MemberListItem[] originals, EtcdSource spec, QueryResult[] configured) =>
+        originals
+            .Where(member => configured.All(each => each.Report?.Answer.Id != member.Id))
+            .SelectMany(member => member.ClientUrls)
+            .Where(url => Uri.TryCreate(url, UriKind.Absolute, out _))
+            .Except(spec.Endpoints)
+            .Distinct(StringComparer.Ordinal);
 
-    private Task<Asked[]> AskAsync(
+    private Task<QueryResult[]> AskAsync(
         IEnumerable<string> urls, TlsCredentials? trust, AddressRanges? ranges, CancellationToken cancellationToken) =>
         Task.WhenAll(urls.Select(url => AskAsync(new Uri(url), trust, ranges, cancellationToken)));
 
-    private async Task<Asked> AskAsync(
+    private async Task<QueryResult> AskAsync(
         Uri url, TlsCredentials? trust, AddressRanges? ranges, CancellationToken cancellationToken)
     {
         var endpoint = new MemberEndpoint($"~{url.Authority}", url, url.Host)
@@ -195,15 +250,15 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
         };
         try
         {
-            return new Asked(endpoint, await calls.AskForeignAsync(endpoint, cancellationToken), null);
+            return new QueryResult(endpoint, await calls.AskForeignAsync(endpoint, cancellationToken), null);
         }
         catch (MemberCallException exception)
         {
-            return new Asked(endpoint, null, exception);
+            return new QueryResult(endpoint, null, exception);
         }
     }
 
-    private async Task<(TlsCredentials? Trust, string? Problem)> TrustAsync(
+    private async Task<(TlsCredentials? Trust, string? Problem)> ReadCredentialsAsync(
         ClusterLayout layout, EtcdSource spec, CancellationToken cancellationToken)
     {
         if (spec.TlsSecret is not { } name)
@@ -215,12 +270,15 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
         var trust = new TlsCredentials(secret.Text("ca.crt"), secret.Text("tls.crt"), secret.Text("tls.key"));
         if (trust.Authorities.Length == 0)
             return (null, $"The Secret {name} is missing ca.crt.");
-        return trust.Certificate.Length > 0 == trust.Key.Length > 0
-            ? (trust, null)
-            : (null, $"The Secret {name} must have both tls.crt and tls.key, or neither.");
+        bool hasCertificate = trust.Certificate.Length > 0;
+        bool hasKey = trust.Key.Length > 0;
+        if (hasCertificate != hasKey)
+            return (null, $"The Secret {name} must have both tls.crt and tls.key, or neither.");
+        return (trust, null);
     }
 
-    private sealed record Asked(MemberEndpoint Endpoint, MemberReport? Report, MemberCallException? Problem);
+    /// <summary>The result of querying one endpoint. It holds either the member's report or the error.</summary>
+    private sealed record QueryResult(MemberEndpoint Endpoint, MemberReport? Report, MemberCallException? Problem);
 }
 
 /// <summary>The result of querying an etcd cluster being adopted.</summary>

@@ -21,7 +21,8 @@ internal sealed class ServiceAliases(IKubernetesClient client)
 
     public static IList<string> Of(ClusterLayout layout) => layout.Spec.ClientService?.Aliases ?? [];
 
-    /// <summary>Why a Service cannot be taken over; null if it can.</summary>
+    /// <summary>Returns the reason why the operator cannot take over an existing Service as an alias for the cluster's
+    /// clients; null if it can.</summary>
     public static string? ProblemOf(V1Service service, ClusterLayout layout)
     {
         string name = service.Name();
@@ -39,11 +40,15 @@ internal sealed class ServiceAliases(IKubernetesClient client)
                 "Add it to spec.clientService.aliases after the adoption.";
         }
 
-        return service.Spec.Type != "ExternalName" && service.Spec.Ports?.Any(LeadsToClientPort) == true
+        bool reachesClientPort =
+            service.Spec.Type != "ExternalName" && service.Spec.Ports?.Any(LeadsToClientPort) == true;
+        return reachesClientPort
             ? null
             : $"No port of the Service {name} has the targetPort {ClusterLayout.ClientPort} or client.";
     }
 
+    /// <summary>Makes the alias Services in the spec select the cluster's members, and releases the Services that the
+    /// spec no longer lists.</summary>
     /// <returns>Whether all aliases lead to the cluster's members.</returns>
     /// <exception cref="BlockedException">A Service cannot be taken over.</exception>
     public async Task<bool> KeepAsync(
@@ -52,15 +57,18 @@ internal sealed class ServiceAliases(IKubernetesClient client)
         IList<string> names = Of(layout);
         string listed = string.Join(',', names);
 
-        // After an operator restart nothing is cached, so this also catches changes made while it was down.
+        // Former aliases are released only if the list differs from the one that was last applied. After a restart of
+        // the operator no list is cached, so changes that were made while it was down are caught too.
         if (applied.GetValueOrDefault(MemoryKey) != listed)
         {
             await ReleaseOthersAsync(layout, cancellationToken);
             applied[MemoryKey] = listed;
         }
 
-        // Clients stay with etcd until all new members can serve them.
-        if (layout.IsAdopting && layout.Cluster.Status.Adoption?.Phase is null or AdoptionReport.Joining)
+        // During an adoption, the aliases keep leading to etcd until all new members have joined and can serve clients.
+        bool areMembersJoining =
+            layout.IsAdopting && layout.Cluster.Status.Adoption?.Phase is null or AdoptionReport.Joining;
+        if (areMembersJoining)
             return names.Count == 0;
         foreach (string name in names)
             await TakeAsync(layout, name, cancellationToken);
@@ -76,7 +84,8 @@ internal sealed class ServiceAliases(IKubernetesClient client)
         V1Service? found = await client.GetAsync<V1Service>(name, layout.Namespace, cancellationToken);
         if (found is null)
         {
-            (wanted.Metadata, wanted.Spec.Type) = (layout.OwnedMetadata(name), nameof(ServiceKind.ClusterIP));
+            wanted.Metadata = layout.OwnedMetadata(name);
+            wanted.Spec.Type = nameof(ServiceKind.ClusterIP);
             wanted.SetAnnotation(Names.HandOverTo, layout.Name);
             await client.CreateAsync(wanted, cancellationToken);
             return;
@@ -85,24 +94,31 @@ internal sealed class ServiceAliases(IKubernetesClient client)
         if (ProblemOf(found, layout) is { } problem)
             throw new BlockedException(BlockReason.ForeignObject, problem);
         IDictionary<string, string> selector = found.Spec.Selector ?? new Dictionary<string, string>();
-        if (selector.ToHashSet().SetEquals(wanted.Spec.Selector!) && found.GetLabel(Names.Cluster) == layout.Name)
+        bool selectsMembers = selector.ToHashSet().SetEquals(wanted.Spec.Selector!);
+        if (selectsMembers && found.GetLabel(Names.Cluster) == layout.Name)
             return;
         V1Service changed = KubernetesJson.Clone(found);
         if (found.GetAnnotation(FormerSelector) is null && !found.IsOwnedBy(layout.Cluster))
             changed.SetAnnotation(FormerSelector, KubernetesJson.SerializeToNode(selector).ToJsonString());
 
-        // With the label, the operator notices at once if Helm puts its own selector back.
+        // The cluster's label makes the operator watch this Service, so that it notices at once if another tool, such
+        // as Helm, puts the original selector back.
         (changed.Metadata.Labels ??= new Dictionary<string, string>())[Names.Cluster] = layout.Name;
         changed.Spec.Selector = wanted.Spec.Selector;
         await client.PatchAsync(found, changed, cancellationToken);
     }
 
+    /// <summary>Releases the Services that were aliases of this cluster, but that the spec no longer lists. A Service
+    /// that was taken over gets its original selector back, and a Service that the operator created is
+    /// deleted.</summary>
     private async Task ReleaseOthersAsync(ClusterLayout layout, CancellationToken cancellationToken)
     {
         IList<V1Service> all =
             await client.ListAsync<V1Service>(layout.Namespace, $"{Names.Cluster}={layout.Name}", cancellationToken);
-        foreach (V1Service service in all.Where(each => each.GetAnnotation(Names.HandOverTo) == layout.Name)
-            .ExceptBy([layout.ClientService, layout.PeerService, .. Of(layout)], each => each.Name()))
+        IEnumerable<V1Service> formerAliases = all
+            .Where(each => each.GetAnnotation(Names.HandOverTo) == layout.Name)
+            .ExceptBy([layout.ClientService, layout.PeerService, .. Of(layout)], each => each.Name());
+        foreach (V1Service service in formerAliases)
         {
             if (service.GetAnnotation(FormerSelector) is { } former)
             {
