@@ -13,35 +13,50 @@ using Kv.Operator.Resources.MemberPods;
 
 namespace Kv.Operator.Clusters.Deletion;
 
-/// <summary>Stops the pods of a KvCluster that no longer exists, and retains or deletes its claims. It need not wait
-/// between the two, because Kubernetes keeps a deleted claim until its pod has ended.</summary>
+/// <summary>Deletes the pods of a KvCluster that no longer exists, and retains or deletes its claims. The cleanup need
+/// not wait for the pods before it deletes the claims, because Kubernetes keeps a deleted claim until its pod has
+/// ended.</summary>
 internal sealed class ClusterCleanup(IKubernetesClient client, ISnapshotEvents events)
 {
     private readonly LiveObjects _live = new(client);
 
-    /// <param name="reasonToKeep">Null to delete the claims.</param>
-    /// <returns>Whether only retained claims are left.</returns>
+    /// <summary>Makes one attempt to delete the cluster's pods, and to retain or delete its claims.</summary>
+    /// <param name="reasonToKeep">The reason to retain the claims, which appears in an event. If it is null, the claims
+    /// are deleted.</param>
+    /// <returns>Whether the cleanup is complete, so that only retained claims are left.</returns>
     public async Task<bool> AdvanceAsync(
         ClusterLayout layout, string? reasonToKeep, CancellationToken cancellationToken)
     {
-        // What a backup tool has restored since the deletion has the same annotations, but is wanted.
-        bool IsOurs(V1Pod pod) =>
-            pod.GetAnnotation(Names.ClusterUid) == layout.Uid && !RestoredObjectReader.IsFilling(pod);
-        bool IsToRelease(V1PersistentVolumeClaim claim) =>
-            ObservedStateReader.Read(claim, layout) is { IsOurs: true, IsRetained: false } &&
-            (ClaimHome.Read(claim) is not { } home || home.Uid == claim.Uid());
-        V1Pod[] pods = [.. (await _live.PodsOfAsync(layout.Namespace, layout.Name, cancellationToken)).Where(IsOurs)];
+        var allPods = await _live.PodsOfAsync(layout.Namespace, layout.Name, cancellationToken);
+        V1Pod[] pods = [.. allPods.Where(pod => IsToDelete(pod, layout))];
         foreach (V1Pod pod in pods.Where(pod => pod.DeletionTimestamp() is null))
             await client.DeleteAsync(pod, cancellationToken);
 
-        V1PersistentVolumeClaim[] claims =
-            [.. (await _live.VolumesOfAsync(layout.Namespace, layout.Name, cancellationToken)).Where(IsToRelease)];
+        var allClaims = await _live.VolumesOfAsync(layout.Namespace, layout.Name, cancellationToken);
+        V1PersistentVolumeClaim[] claims = [.. allClaims.Where(claim => IsToRelease(claim, layout))];
         foreach (V1PersistentVolumeClaim claim in claims.Where(claim => claim.DeletionTimestamp() is null))
             Publish(layout, await ReleaseAsync(layout, claim, reasonToKeep, cancellationToken));
         if (pods.Length + claims.Length > 0)
             return false;
         Publish(layout, new ClusterAction.RemoveFinalizer("The cluster was deleted. Cleanup is complete."));
         return true;
+    }
+
+    /// <summary>Whether a pod belongs to the deleted cluster. A pod whose volume a backup tool is filling has the same
+    /// annotations, but it must stay, because a user has restored it since the deletion.</summary>
+    private static bool IsToDelete(V1Pod pod, ClusterLayout layout) =>
+        pod.GetAnnotation(Names.ClusterUid) == layout.Uid && !RestoredObjectReader.IsFilling(pod);
+
+    /// <summary>Whether a claim belongs to the deleted cluster, and has yet to be retained or deleted.</summary>
+    private static bool IsToRelease(V1PersistentVolumeClaim claim, ClusterLayout layout)
+    {
+        if (ObservedStateReader.Read(claim, layout) is not { IsOurs: true, IsRetained: false })
+            return false;
+
+        // A claim that a backup tool has restored has the same annotations, but must be left alone. It is recognized
+        // because the claim UID in its annotation is not its own.
+        bool isRestored = ClaimHome.Read(claim) is { } home && home.Uid != claim.Uid();
+        return !isRestored;
     }
 
     private async Task<ClusterAction> ReleaseAsync(

@@ -10,10 +10,10 @@ using Kv.Operator.Clusters.Configuration;
 
 namespace Kv.Operator.Clusters.Deletion;
 
-/// <summary>Cleans up after deleted KvClusters and KvSnapshots without finalizers, which would block the deletion of
-/// the CRDs once the operator is removed. Data is deleted only on positive evidence: a watch event with the object's
-/// final policy, and a CRD and a namespace that have outlived the object. If the operator misses the event, the data
-/// is kept.</summary>
+/// <summary>Cleans up after deleted KvClusters and KvSnapshots without using finalizers, because finalizers would block
+/// the deletion of the CRDs once the operator is removed. Data is deleted only if there is evidence that a user deleted
+/// the object itself: the operator has seen the watch event with the object's final retention policy, and the object's
+/// CRD and namespace still exist. If the operator misses the event, the data is kept.</summary>
 public sealed class DeletionWatch(
     IKubernetesClient client, ISnapshotEvents events, OperatorDefaults defaults, TimeProvider clock) : IDeletionWatch
 {
@@ -24,7 +24,8 @@ public sealed class DeletionWatch(
     private static readonly TimeSpan AfterFailure = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan AfterDenial = TimeSpan.FromMinutes(10);
 
-    /// <summary>Short, because a new cluster of the same name waits, and a pod on a dead node never ends.</summary>
+    /// <summary>How long the operator keeps trying to clean up after a deleted cluster. The time is short, because a
+    /// new cluster of the same name waits for the cleanup, and a pod on a dead node never terminates.</summary>
     private static readonly TimeSpan ClusterTimeout = TimeSpan.FromMinutes(2);
 
     private static readonly TimeSpan SnapshotTimeout = TimeSpan.FromDays(1);
@@ -36,12 +37,15 @@ public sealed class DeletionWatch(
 
     public DeletionWithoutFinalizer Snapshots { get; } = new(client, events, defaults, clock);
 
-    /// <summary>An operator that may not read CRDs and namespaces cannot verify a deletion afterwards, so it needs
-    /// finalizers. The answer never changes back to true, because an uninstall revokes the permissions one by one.
-    /// </summary>
+    /// <summary>Whether the operator must put finalizers on its objects. It must if it may not read CRDs and
+    /// namespaces, because it then cannot check afterwards why an object was deleted. Once the result is false, it
+    /// never changes back to true, because an uninstall revokes the operator's permissions one by one.</summary>
     public async Task<bool> NeedsFinalizersAsync(string @namespace, CancellationToken cancellationToken)
     {
-        if (_canVerify || clock.GetUtcNow().UtcTicks < Volatile.Read(ref _nextAccessCheckTicks))
+        if (_canVerify)
+            return false;
+        bool isCheckDue = clock.GetUtcNow().UtcTicks >= Volatile.Read(ref _nextAccessCheckTicks);
+        if (!isCheckDue)
             return !_canVerify;
         try
         {
@@ -63,7 +67,8 @@ public sealed class DeletionWatch(
         if (change.Type != WatchEventType.Deleted)
             return;
 
-        // Either the finalizer has done the cleanup, or a user has removed it to skip the cleanup.
+        // An object that had a finalizer needs no cleanup here. Either the operator has cleaned up before it removed
+        // the finalizer, or a user has removed the finalizer to skip the cleanup.
         TEntity before = change.Old ?? change.New;
         if (before.HasFinalizer(Names.Finalizer) || before.HasFinalizer(SnapshotNames.Finalizer))
             return;
@@ -111,8 +116,8 @@ public sealed class DeletionWatch(
     {
         if (deletion.Entity is V1KvSnapshot snapshot)
         {
-            return await Snapshots.StartAsync(
-                snapshot, await FindProblemAsync(deletion, SnapshotDefinition, cancellationToken), cancellationToken);
+            string? problem = await FindProblemAsync(deletion, SnapshotDefinition, cancellationToken);
+            return await Snapshots.StartAsync(snapshot, problem, cancellationToken);
         }
 
         var cluster = (V1KvCluster)deletion.Entity;
@@ -122,25 +127,36 @@ public sealed class DeletionWatch(
         return await _clusters.AdvanceAsync(new ClusterLayout(cluster, defaults), reasonToKeep, cancellationToken);
     }
 
-    /// <returns>Null if the deletion was certainly aimed at the object itself.</returns>
+    /// <summary>Returns the reason why it is not safe to delete a deleted object's data. Returns null if the operator
+    /// saw the deletion, and the object did not merely disappear with its CRD or namespace.</summary>
     private async Task<string?> FindProblemAsync(
         Deletion deletion, string definition, CancellationToken cancellationToken)
     {
         if (deletion.WasMissed)
             return "the operator did not see the deletion, so the policy may have changed before it";
-        if (!await HasOutlivedAsync<V1CustomResourceDefinition>(definition, deletion, cancellationToken))
+
+        bool hasDefinition =
+            await HasOutlivedAsync<V1CustomResourceDefinition>(definition, deletion, cancellationToken);
+        if (!hasDefinition)
             return $"the CRD {definition} was deleted";
-        return await HasOutlivedAsync<V1Namespace>(deletion.Entity.Namespace() ?? "", deletion, cancellationToken)
-            ? null
-            : "the namespace was deleted";
+
+        bool hasNamespace =
+            await HasOutlivedAsync<V1Namespace>(deletion.Entity.Namespace() ?? "", deletion, cancellationToken);
+        return hasNamespace ? null : "the namespace was deleted";
     }
 
-    // A CRD or namespace that is younger than the object was deleted and created again.
+    /// <summary>Whether the CRD or the namespace of a deleted object still exists, and is not being deleted.</summary>
     private async Task<bool> HasOutlivedAsync<TParent>(
         string name, Deletion deletion, CancellationToken cancellationToken)
-        where TParent : class, k8s.IKubernetesObject<V1ObjectMeta> =>
-        await client.GetAsync<TParent>(name, cancellationToken: cancellationToken) is { } parent &&
-        parent.DeletionTimestamp() is null && parent.CreationTimestamp() <= deletion.Entity.CreationTimestamp();
+        where TParent : class, k8s.IKubernetesObject<V1ObjectMeta>
+    {
+        TParent? parent = await client.GetAsync<TParent>(name, cancellationToken: cancellationToken);
+        if (parent is null || parent.DeletionTimestamp() is not null)
+            return false;
+
+        // A CRD or namespace that is younger than the object was deleted and created again, so it does not count.
+        return parent.CreationTimestamp() <= deletion.Entity.CreationTimestamp();
+    }
 
     private sealed record Deletion(k8s.IKubernetesObject<V1ObjectMeta> Entity, bool WasMissed)
     {
