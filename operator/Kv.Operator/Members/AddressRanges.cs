@@ -2,7 +2,8 @@ using System.Net;
 
 namespace Kv.Operator.Members;
 
-/// <summary>The networks in which the operator may connect to an etcd cluster that a manifest names.</summary>
+/// <summary>The IP networks in which the operator may connect to an etcd cluster that a KvCluster asks to
+/// adopt.</summary>
 public sealed class AddressRanges
 {
     private readonly IPNetwork[] _networks;
@@ -10,7 +11,8 @@ public sealed class AddressRanges
     private AddressRanges(IPNetwork[] networks) => _networks = networks;
 
     /// <param name="text">Comma-separated CIDR ranges, or <c>none</c>.</param>
-    /// <returns>Null if the text is empty, which allows every address.</returns>
+    /// <returns>The parsed ranges. The result is null if the text is empty, which means that every address is
+    /// allowed.</returns>
     /// <exception cref="FormatException">A range is not in CIDR notation.</exception>
     public static AddressRanges? Parse(string text) => text.Trim() switch
     {
@@ -19,8 +21,9 @@ public sealed class AddressRanges
         _ => new AddressRanges([.. text.Split(',').Select(each => IPNetwork.Parse(each.Trim()))]),
     };
 
-    /// <summary>Returns the host's allowed addresses. Connect to these and not to the name, which may resolve
-    /// differently the next time.</summary>
+    /// <summary>Resolves a host, and returns those of its addresses that are in the allowed networks. The caller must
+    /// connect to these addresses and not to the name, because the name may resolve differently the next
+    /// time.</summary>
     /// <exception cref="UnauthorizedAccessException">No address of the host is allowed.</exception>
     public async Task<IPAddress[]> ResolveAsync(string host, CancellationToken cancellationToken)
     {

@@ -2,15 +2,15 @@ using System.Globalization;
 
 namespace Kv.Operator.Members;
 
-/// <summary>The metrics that show how a member catches up. A member that has just started serves them long before it
-/// opens its client port. The counters begin at 0 in each process.</summary>
+/// <summary>The metrics that show how a member catches up with the leader. A member that has just started serves these
+/// metrics long before it opens its client port. The counters begin at 0 in each process.</summary>
 public sealed record CatchUpMetrics
 {
-    /// <summary>The bytes of snapshots that it has received, checked or loaded; null if its image does not count them.
-    /// </summary>
+    /// <summary>The number of bytes of Raft snapshots that the member has received, checked or loaded; null if the
+    /// member's image does not count them.</summary>
     public long? SnapshotBytes { get; init; }
 
-    /// <summary>Whether it is receiving or loading a snapshot.</summary>
+    /// <summary>Whether the member is receiving or loading a Raft snapshot.</summary>
     public bool IsBusy { get; init; }
 
     public long CompletedTransfers { get; init; }
@@ -21,7 +21,7 @@ public sealed record CatchUpMetrics
 
     public long StoreBytes { get; init; }
 
-    /// <param name="page">In Prometheus's text format.</param>
+    /// <param name="page">The member's /metrics page, in Prometheus's text format.</param>
     public static CatchUpMetrics Parse(string page) => new()
     {
         SnapshotBytes = Sum(page, "kv_node_snapshot_progress_bytes_total"),
@@ -33,15 +33,20 @@ public sealed record CatchUpMetrics
         StoreBytes = Sum(page, "etcd_mvcc_db_total_size_in_bytes") ?? 0,
     };
 
-    /// <summary>Adds up all series of a metric. Returns null if it has none.</summary>
+    /// <summary>Adds up the values of all series of a metric. Returns null if the page has no series of that
+    /// metric.</summary>
     private static long? Sum(string page, string name)
     {
         long? sum = null;
         foreach (ReadOnlySpan<char> line in page.AsSpan().EnumerateLines())
         {
-            if (!line.StartsWith(name, StringComparison.Ordinal) || line[name.Length..] is not [' ' or '{', ..])
+            if (!line.StartsWith(name, StringComparison.Ordinal))
                 continue;
-            if (double.TryParse(line[(line.LastIndexOf(' ') + 1)..], CultureInfo.InvariantCulture, out double value))
+            bool isWholeName = line[name.Length..] is [' ' or '{', ..];
+            if (!isWholeName)
+                continue;
+            ReadOnlySpan<char> lastWord = line[(line.LastIndexOf(' ') + 1)..];
+            if (double.TryParse(lastWord, CultureInfo.InvariantCulture, out double value))
                 sum = (sum ?? 0) + (long)value;
         }
 

@@ -4,8 +4,8 @@ using Grpc.Core;
 
 namespace Kv.Operator.Members;
 
-/// <summary>Why the operator got no response from a member. The same fault must always give the same text, because
-/// each change rewrites the status and starts another reconcile.</summary>
+/// <summary>Describes why the operator got no response from a member. The same problem must always give the same text,
+/// because each change of the text rewrites the status and starts another reconcile.</summary>
 /// <param name="Reason">The reason of the status condition.</param>
 /// <param name="Text">The cause and what to check, in whole sentences.</param>
 public sealed record ConnectionFailure(string Reason, string Text)
@@ -17,7 +17,8 @@ public sealed record ConnectionFailure(string Reason, string Text)
     public const string DnsError = "DnsError";
     public const string NetworkError = "NetworkError";
 
-    /// <returns>Null if the member itself responded with the error.</returns>
+    /// <summary>Finds the network or TLS problem behind a failed call. Returns null if the connection worked, and the
+    /// member itself responded with the error.</summary>
     public static ConnectionFailure? Of(MemberEndpoint member, RpcException failure)
     {
         List<Exception> causes = [];
@@ -50,8 +51,9 @@ public sealed record ConnectionFailure(string Reason, string Text)
     private static ConnectionFailure TimedOut() =>
         new(Timeout, "The request timed out. Check the member's node, and NetworkPolicies for port 2379.");
 
-    // With TLS 1.3, a server rejects a client certificate after the handshake appears complete. Its alert is often
-    // lost, so an alert and a plain disconnect get the same text.
+    // Describes a connection that the member has closed, which may mean that it rejected the operator's certificate.
+    // With TLS 1.3, a server rejects a client certificate after the handshake appears complete. The server's alert is
+    // often lost, so an alert and a plain disconnect get the same text.
     private static ConnectionFailure Closed(MemberEndpoint member) => new(
         ConnectionClosed,
         member.Trust is { Certificate.Length: > 0 }

@@ -13,28 +13,31 @@ using Kvoperator;
 namespace Kv.Operator.Members;
 
 /// <summary>Calls members over etcd's gRPC API. Status queries have a short timeout, so that a hung member barely
-/// delays a reconcile. Changes get enough time to reach a quorum. A timeout loses no work on a large database: a
-/// compaction goes on in the member, and a defragmentation resumes with the next call.</summary>
+/// delays a reconcile. Calls that change the cluster get enough time to reach a quorum. If a compaction or
+/// defragmentation of a large database times out, no work is lost, because the member continues a compaction by itself,
+/// and resumes a defragmentation with the next call.</summary>
 public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock) : IMemberClient, IMemberCalls
 {
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan ChangeLimit = TimeSpan.FromSeconds(7);
 
-    /// <summary>The longest timeout of any call.</summary>
+    /// <summary>The timeout for a compaction or a defragmentation. No call to a member has a longer timeout.</summary>
     internal static readonly TimeSpan StoreLimit = TimeSpan.FromMinutes(5);
 
     public Task<MemberReport?> AskAsync(MemberEndpoint member, CancellationToken cancellationToken) =>
         AskAsync(member, _ => { }, cancellationToken);
 
-    public async Task<StartStatus?> AskStartAsync(MemberEndpoint metrics, CancellationToken cancellationToken) =>
-        await channels.GetAsync(metrics, StartStatus.Path, QueryTimeout, cancellationToken) is { } json
-            ? StartStatus.Parse(json)
-            : null;
+    public async Task<StartStatus?> AskStartAsync(MemberEndpoint metrics, CancellationToken cancellationToken)
+    {
+        string? json = await channels.GetAsync(metrics, StartStatus.Path, QueryTimeout, cancellationToken);
+        return json is null ? null : StartStatus.Parse(json);
+    }
 
-    public async Task<CatchUpMetrics?> AskCatchUpAsync(MemberEndpoint metrics, CancellationToken cancellationToken) =>
-        await channels.GetMetricsAsync(metrics, QueryTimeout, cancellationToken) is { } page
-            ? CatchUpMetrics.Parse(page)
-            : null;
+    public async Task<CatchUpMetrics?> AskCatchUpAsync(MemberEndpoint metrics, CancellationToken cancellationToken)
+    {
+        string? page = await channels.GetMetricsAsync(metrics, QueryTimeout, cancellationToken);
+        return page is null ? null : CatchUpMetrics.Parse(page);
+    }
 
     public async Task<MemberReport?> AskAsync(
         MemberEndpoint member, Action<ConnectionFailure> onFailure, CancellationToken cancellationToken)
@@ -46,14 +49,14 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
             if (report.Members is null)
                 return report;
 
-            // During an adoption the leader may be an etcd, so every voter is asked whether authentication is on.
-            bool isLeader = report.Answer.LeaderId == report.Answer.Id;
+            // Every voter is asked whether authentication is enabled, and not only the leader, because during an
+            // adoption the leader may be one of the original etcd members.
             bool? isAuthEnabled = await IsAuthEnabledAsync(member, cancellationToken);
-            return report with
-            {
-                IsAuthEnabled = isAuthEnabled,
-                Denial = isLeader && isAuthEnabled == true ? await CheckRootAsync(member, cancellationToken) : null,
-            };
+            bool isLeader = report.Answer.LeaderId == report.Answer.Id;
+            string? denial = null;
+            if (isLeader && isAuthEnabled == true)
+                denial = await CheckRootAsync(member, cancellationToken);
+            return report with { IsAuthEnabled = isAuthEnabled, Denial = denial };
         }
         catch (RpcException exception) when (IsLockedOut(exception))
         {
@@ -75,15 +78,15 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         }
         catch (RpcException exception) when (!cancellationToken.IsCancellationRequested)
         {
-            if (InnermostOf(exception) is UnauthorizedAccessException outside)
-                throw new MemberCallException(outside.Message, exception);
-            bool isAboutTrust = IsTlsFailure(exception);
-            bool isShutOut = !isAboutTrust && IsClientCertificateRejected(member, exception);
-            string detail = (isAboutTrust ? InnermostOf(exception).Message : exception.Status.Detail).Split('\n')[0];
-            string hint = isShutOut ? " The member may not trust the operator's client certificate." : "";
+            if (InnermostOf(exception) is UnauthorizedAccessException outsideRanges)
+                throw new MemberCallException(outsideRanges.Message, exception);
+            bool isTlsFailure = IsTlsFailure(exception);
+            bool isCertificateRejected = !isTlsFailure && IsClientCertificateRejected(member, exception);
+            string detail = (isTlsFailure ? InnermostOf(exception).Message : exception.Status.Detail).Split('\n')[0];
+            string hint = isCertificateRejected ? " The member may not trust the operator's client certificate." : "";
             throw new MemberCallException($"{detail}{hint} ({exception.StatusCode})", exception)
             {
-                IsUntrusted = isAboutTrust || isShutOut,
+                IsUntrusted = isTlsFailure || isCertificateRejected,
                 IsDenied = IsLockedOut(exception),
             };
         }
@@ -153,8 +156,9 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         catch (MemberCallException exception) when (
             exception.InnerException is RpcException { StatusCode: StatusCode.OutOfRange })
         {
-            // Already compacted: nothing was written since the last compaction (for example, the database is full), or
-            // another client compacted first.
+            // The error OutOfRange means that the history is already compacted up to this revision, which counts as
+            // success. Either nothing was written since the last compaction (for example, because the database is
+            // full), or another client compacted first.
         }
     }
 
@@ -184,7 +188,8 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
                 Seals.Request(id, isSealed), options.WithHeaders([.. options.Headers ?? [], new(Seals.Header, id)])),
             ChangeLimit, cancellationToken);
 
-    // A token that is refused right after a login has yet to reach this member, or is already stale.
+    // Whether a member denied the operator access. An invalid token does not count as a denial, because a token that is
+    // refused right after a login has either not reached this member yet, or is already stale.
     private static bool IsLockedOut(RpcException refused) => Logins.IsDenied(refused);
 
     private async Task<bool?> IsAuthEnabledAsync(MemberEndpoint member, CancellationToken cancellationToken)
@@ -201,7 +206,9 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         }
     }
 
-    // Any user may query the status, so check the root role explicitly, before a repair depends on it.
+    // Checks that the operator's user has the root role, by a call that only root may make. Any user may query a
+    // member's status, so a missing role would otherwise show only when a repair depends on it. Returns the member's
+    // error if it denies access, and null otherwise.
     private async Task<string?> CheckRootAsync(MemberEndpoint member, CancellationToken cancellationToken)
     {
         try
@@ -216,18 +223,21 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         }
     }
 
+    /// <summary>Makes a call with the operator's authentication token, and logs in first if the member requires that.
+    /// If the member refuses the token, the method logs in again and repeats the call, unless the password has just
+    /// been rejected.</summary>
     private async Task<T> LoggedInAsync<T>(
         MemberEndpoint member, TimeSpan limit, Func<CallOptions, Task<T>> call, CancellationToken cancellationToken)
     {
-        (string? present, RpcException? failure) = await LogInIfDueAsync(member, limit, cancellationToken);
+        (string? firstToken, RpcException? loginFailure) = await LogInIfDueAsync(member, limit, cancellationToken);
         try
         {
-            return await call(Within(limit, present, cancellationToken));
+            return await call(Within(limit, firstToken, cancellationToken));
         }
         catch (RpcException exception) when (
-            Logins.IsRefused(exception) && failure is not null && Logins.IsWrongPassword(failure))
+            Logins.IsRefused(exception) && loginFailure is not null && Logins.IsWrongPassword(loginFailure))
         {
-            throw failure;
+            throw loginFailure;
         }
         catch (RpcException exception) when (member.Login is { } login && Logins.IsRefused(exception))
         {
@@ -239,12 +249,15 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         }
     }
 
-    // A failed login does not end the call: a member without a quorum issues no token, but may accept the certificate.
+    // Returns the token for the next call, and logs in first if the member requires that. A failed login is returned
+    // rather than thrown, so that the call is still tried: a member without a quorum issues no token, but may accept
+    // the operator's client certificate.
     private async Task<(string? Token, RpcException? Failure)> LogInIfDueAsync(
         MemberEndpoint member, TimeSpan limit, CancellationToken cancellationToken)
     {
-        if (member.Login is not { Token: var token } login)
-            return default;
+        if (member.Login is not { } login)
+            return (null, null);
+        string? token = login.Token;
         limit = limit < ChangeLimit ? limit : ChangeLimit;
         LoginCheck check = await LoginCheck.AskAsync(channels.For(member), Within(limit, token, cancellationToken));
         if (check.Answer != LoginCheck.Due)
@@ -274,8 +287,9 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         MemberEndpoint member, CallOptions options, CancellationToken cancellationToken)
     {
         MemberDescription state = await DescribeAsync(member, options, cancellationToken);
-        IReadOnlyList<MemberListItem>? list =
-            state.Status is { IsLearner: false } ? await ListAsync(channels.For(member), options) : null;
+        IReadOnlyList<MemberListItem>? list = null;
+        if (state.Status is { IsLearner: false })
+            list = await ListAsync(channels.For(member), options);
         return MemberDescriptions.ToReport(member.Member, state, list);
     }
 
@@ -312,8 +326,9 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         return false;
     }
 
-    // Detects a rejected client certificate. With TLS 1.3 the server closes the connection after our side of the
-    // handshake is complete, and its alert is often lost. A failure to connect does not count.
+    // Whether the member has probably rejected the operator's client certificate. With TLS 1.3, the server closes the
+    // connection after the client's side of the handshake is complete, and the server's alert is often lost. A
+    // connection that was opened and then cut therefore counts as a rejection, but a failure to connect does not.
     private static bool IsClientCertificateRejected(MemberEndpoint member, RpcException refused)
     {
         if (member.Trust is not { Certificate.Length: > 0 } || member.Address.Scheme != Uri.UriSchemeHttps)
@@ -359,7 +374,8 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         }
         catch (RpcException exception) when (!Logins.IsRefused(exception))
         {
-            return null; // a voter without quorum
+            // A voter that has no quorum cannot serve a linearizable read, so its member list stays unknown.
+            return null;
         }
     }
 
@@ -405,7 +421,8 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         return new CallOptions(headers, clock.GetUtcNow().UtcDateTime + limit, cancellationToken);
     }
 
-    // Propagates W3C Trace Context, so that the member's spans appear in the reconcile's trace.
+    // Returns the W3C Trace Context header for a call, so that the member's spans appear in the reconcile's trace.
+    // Returns null if no trace is being recorded.
     private static global::Grpc.Core.Metadata? TraceHeaders() =>
         Activity.Current is { IsAllDataRequested: true, Id: { } span } ? new() { { "traceparent", span } } : null;
 }

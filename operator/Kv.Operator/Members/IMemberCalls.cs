@@ -2,7 +2,7 @@ using Grpc.Core;
 
 namespace Kv.Operator.Members;
 
-/// <summary>Makes any call to a member, with the operator's login.</summary>
+/// <summary>Sends an arbitrary gRPC call to a member, authenticated as the operator's user.</summary>
 public interface IMemberCalls
 {
     /// <param name="what">The operation, as it follows "could not" in the error message, such as "list the

@@ -10,7 +10,8 @@ public interface IMemberClient
     /// <exception cref="MemberCallException">The member rejected the operator's credentials.</exception>
     Task<MemberReport?> AskAsync(MemberEndpoint member, CancellationToken cancellationToken);
 
-    /// <summary>Queries a member's state, and reports the cause if the connection fails.</summary>
+    /// <summary>Queries a member's state. If the connection fails, the method passes the cause to
+    /// <paramref name="onFailure"/> and returns null.</summary>
     Task<MemberReport?> AskAsync(
         MemberEndpoint member, Action<ConnectionFailure> onFailure, CancellationToken cancellationToken) =>
         AskAsync(member, cancellationToken);
@@ -19,10 +20,12 @@ public interface IMemberClient
     /// <exception cref="MemberCallException">The query failed; the message gives the cause.</exception>
     Task<MemberReport> AskForeignAsync(MemberEndpoint member, CancellationToken cancellationToken);
 
-    /// <summary>Asks the metrics port of a pod. Returns null if it does not answer, as before 10.4.0.</summary>
+    /// <summary>Asks a member's metrics port how far the member's start has progressed. Returns null if the member does
+    /// not answer that request, as is the case with releases before 10.4.0.</summary>
     Task<StartStatus?> AskStartAsync(MemberEndpoint metrics, CancellationToken cancellationToken);
 
-    /// <summary>Asks the metrics port of a pod. Returns null if it does not answer.</summary>
+    /// <summary>Reads the metrics that show how a member catches up with the leader. Returns null if the member's
+    /// metrics port does not answer.</summary>
     Task<CatchUpMetrics?> AskCatchUpAsync(MemberEndpoint metrics, CancellationToken cancellationToken);
 
     Task<IReadOnlyList<ObservedAlarm>> ListAlarmsAsync(MemberEndpoint member, CancellationToken cancellationToken);
@@ -44,16 +47,19 @@ public interface IMemberClient
 
     Task DisarmAsync(MemberEndpoint member, ObservedAlarm alarm, CancellationToken cancellationToken);
 
-    /// <summary>Sets or lifts the seal with this ID. Both can be repeated.</summary>
+    /// <summary>Sets or lifts the seal with this ID. A seal makes the cluster refuse all writes. It is safe to repeat
+    /// either call.</summary>
     Task SealAsync(MemberEndpoint member, string id, bool isSealed, CancellationToken cancellationToken);
 }
 
 /// <summary>A call to a member was rejected or timed out.</summary>
 public sealed class MemberCallException(string message, Exception? cause = null) : Exception(message, cause)
 {
-    /// <summary>Whether either side rejected the other's certificate.</summary>
+    /// <summary>Whether the operator rejected the member's TLS certificate, or the member rejected the
+    /// operator's.</summary>
     public bool IsUntrusted { get; init; }
 
-    /// <summary>Whether an endpoint that the operator does not manage rejected its login, or requires one.</summary>
+    /// <summary>Whether an endpoint that the operator does not manage rejected the operator's login, or requires a
+    /// login that the operator did not send.</summary>
     public bool IsDenied { get; init; }
 }

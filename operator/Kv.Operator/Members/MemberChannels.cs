@@ -18,16 +18,19 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
     private const int AnswerMaxBytes = 64 * 1024;
     private const int MetricsMaxBytes = 2 * 1024 * 1024;
 
-    /// <summary>Idle time is measured from the start of the last call, so this must exceed the longest call timeout.
-    /// </summary>
+    /// <summary>How long a member's gRPC channel may be unused before it is disposed. The time is measured from the
+    /// start of the last call, so it must exceed the longest call timeout.</summary>
     internal static readonly TimeSpan IdleMax = GrpcMemberClient.StoreLimit + TimeSpan.FromMinutes(1);
 
-    /// <summary>A TLS connection holds much memory. Few clusters are polled more often, and keep theirs.</summary>
+    /// <summary>How long a connection to a member may be idle before it is closed. The time is short, because a TLS
+    /// connection holds much memory. An operator with only a few clusters polls them more often than this, so their
+    /// connections stay open.</summary>
     private static readonly TimeSpan ConnectionIdleMax = TimeSpan.FromSeconds(15);
 
     private static readonly TimeSpan BetweenSweeps = TimeSpan.FromSeconds(10);
 
-    /// <summary>All members of a cluster share the parsed certificates.</summary>
+    /// <summary>Caches the parsed certificates for each set of TLS credentials, so that the connections to all members
+    /// of a cluster share them.</summary>
     private static readonly ConditionalWeakTable<TlsCredentials, ParsedCredentials> Parsed = [];
 
     private readonly ConcurrentDictionary<MemberEndpoint, Entry> _entries = new();
@@ -40,7 +43,7 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
     public CallInvoker For(MemberEndpoint member) => EntryOf(member).Channel.CreateCallInvoker();
 
     /// <summary>Reads the cluster version from a member's HTTP endpoint; etcd's gRPC API does not expose it.</summary>
-    /// <returns>Empty if the member does not report it in time.</returns>
+    /// <returns>The cluster version; empty if the member does not report it in time.</returns>
     public async Task<string> ClusterVersionAsync(
         MemberEndpoint member, TimeSpan limit, CancellationToken cancellationToken)
     {
@@ -57,12 +60,14 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
         }
     }
 
-    /// <summary>Returns null unless the member sends the page in time.</summary>
+    /// <summary>Gets a page from a member over HTTP. Returns null if the request fails or times out, or if the page is
+    /// too large.</summary>
     public Task<string?> GetAsync(
         MemberEndpoint member, string path, TimeSpan limit, CancellationToken cancellationToken) =>
         GetAsync(member, path, AnswerMaxBytes, limit, cancellationToken);
 
-    /// <summary>Returns null unless the member sends its metrics in time.</summary>
+    /// <summary>Gets a member's /metrics page. Returns null if the request fails or times out, or if the page is too
+    /// large.</summary>
     public Task<string?> GetMetricsAsync(MemberEndpoint member, TimeSpan limit, CancellationToken cancellationToken) =>
         GetAsync(member, "/metrics", MetricsMaxBytes, limit, cancellationToken);
 
@@ -85,7 +90,9 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
         }
     }
 
-    /// <summary>An idle connection would count as a client that has yet to follow a change of TLS.</summary>
+    /// <summary>Before the first call to a member with a new scheme (http or https), closes the operator's connections
+    /// to that member with the old scheme. The member would otherwise report such an idle connection as a client that
+    /// has yet to follow the change of TLS.</summary>
     public void CloseOtherScheme(MemberEndpoint member)
     {
         if (_entries.ContainsKey(member))
@@ -144,8 +151,9 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
         Uri address = member.Address;
         if (member.Trust is { } trust)
         {
-            // The certificate is checked against the URL's host, regardless of the TLS options. So put the member's
-            // host name in the URL, and connect to its IP address in the callback.
+            // .NET checks the server's certificate against the URL's host, regardless of the TLS options. The URL
+            // therefore gets the member's host name, while the connect callback still connects to the member's IP
+            // address.
             address = new UriBuilder(address) { Host = member.Host }.Uri;
             handler.SslOptions = Tls(trust, address.IdnHost);
         }
@@ -167,8 +175,8 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
         {
             if (member.Ranges is { } ranges)
             {
-                await socket.ConnectAsync(
-                    await ranges.ResolveAsync(address.Host, cancellationToken), address.Port, cancellationToken);
+                var allowedAddresses = await ranges.ResolveAsync(address.Host, cancellationToken);
+                await socket.ConnectAsync(allowedAddresses, address.Port, cancellationToken);
             }
             else
             {
@@ -193,7 +201,8 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
             CertificateChainPolicy = ChainPolicies.TrustingNothing(),
             ClientCertificateContext = identity,
 
-            // Throwing, unlike returning false, brings the reason into the error message.
+            // The callback throws for a bad certificate instead of returning false, because only an exception brings
+            // the reason into the error message.
             RemoteCertificateValidationCallback = (_, shown, chain, errors) =>
                 FindProblem(shown as X509Certificate2, chain, errors) is { } problem
                     ? throw new AuthenticationException(problem)
@@ -210,7 +219,8 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
         }
     }
 
-    /// <summary>The client certificate with its intermediate CAs, whichever file they are in.</summary>
+    /// <summary>Builds the operator's client certificate with its intermediate CAs, which may be in the certificate's
+    /// own file or in the CA bundle.</summary>
     private static SslStreamCertificateContext IdentityOf(TlsCredentials trust) =>
         CertificateContexts.FromPem(trust.Certificate, trust.Key, furtherIssuers: trust.Authorities);
 

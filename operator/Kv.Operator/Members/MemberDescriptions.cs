@@ -5,18 +5,19 @@ using Kvoperator;
 
 namespace Kv.Operator.Members;
 
-/// <summary>Turns a member's answers into the planner's terms. Any process at the member's address can
-/// answer, so values that go into the status are bounded here.</summary>
+/// <summary>Converts a member's gRPC responses into the types that the planner uses. Any process at the member's
+/// address can respond, so this class limits the values that end up in the KvCluster's status.</summary>
 internal static class MemberDescriptions
 {
     private const int ComparedMax = 16;
 
-    /// <param name="members">Null if the member could not list them.</param>
+    /// <param name="members">The cluster's member list as this member returned it; null if the member could not return
+    /// one.</param>
     public static MemberReport ToReport(string name, MemberDescription state, IReadOnlyList<MemberListItem>? members)
     {
         StatusResponse status = state.Status ?? new StatusResponse();
         ResponseHeader header = status.Header ?? new ResponseHeader();
-        var answer = new ObservedMemberStatus(name, header.MemberId, header.ClusterId)
+        var basicStatus = new ObservedMemberStatus(name, header.MemberId, header.ClusterId)
         {
             LeaderId = status.Leader,
             IsLearner = status.IsLearner,
@@ -25,7 +26,7 @@ internal static class MemberDescriptions
             Revision = header.Revision,
             Term = status.RaftTerm,
             ServesReads = members is not null,
-            MembersSeen = members is null ? "" : SeenIn(members),
+            MembersSeen = members is null ? "" : FormatMembership(members),
             StoreBytes = status.DbSize,
             StoreInUseBytes = status.DbSizeInUse,
             Version = status.Version,
@@ -33,21 +34,45 @@ internal static class MemberDescriptions
             ClusterVersion = state.ClusterVersion,
             Release = state.Release,
             IsMemoryFull = state.IsMemoryFull,
-            LastEntry = state.LastEntry is { } last ? (last.Term, last.Index) : null,
-            Writes = double.IsFinite(state.WriteSeconds) ? (state.Writes, state.WriteSeconds) : default,
+        };
+        ObservedMemberStatus answer = WithDataChecks(basicStatus, state);
+        answer = WithActivity(answer, state);
+        answer = WithOptionalFeatures(answer, state);
+        return new MemberReport(answer, members, state.HasAlarms);
+    }
+
+    /// <summary>Adds what the member reports about the integrity of its data.</summary>
+    private static ObservedMemberStatus WithDataChecks(ObservedMemberStatus answer, MemberDescription state) =>
+        answer with
+        {
             CheckedAt = TimeOf(state.CheckedAt),
             RepairedAt = TimeOf(state.RepairedAt),
             DamagedFile = NameOf(state.DamagedFile),
             Hashes = state.LastComparison is { Members.Count: <= ComparedMax } compared ? compared : null,
+        };
+
+    /// <summary>Adds the member's last log entry, the writes that it has served, and its recent clients.</summary>
+    private static ObservedMemberStatus WithActivity(ObservedMemberStatus answer, MemberDescription state) =>
+        answer with
+        {
+            LastEntry = state.LastEntry is { } last ? (last.Term, last.Index) : null,
+            Writes = double.IsFinite(state.WriteSeconds) ? (state.Writes, state.WriteSeconds) : default,
+            PortUsers = state.Clients?.Clients.Select(UserOf).OfType<PortUser>().ToArray(),
+        };
+
+    /// <summary>Adds the state of the features that only some releases have. A value stays null if the member's release
+    /// lacks that feature.</summary>
+    private static ObservedMemberStatus WithOptionalFeatures(ObservedMemberStatus answer, MemberDescription state) =>
+        answer with
+        {
             Quotas = state.HasQuotasFingerprint ? state.QuotasFingerprint : null,
             IsPreferred = state.HasIsPreferred ? state.IsPreferred : null,
             Seal = state.HasSeal ? state.Seal : null,
-            PortUsers = state.Clients?.Clients.Select(UserOf).OfType<PortUser>().ToArray(),
         };
-        return new MemberReport(answer, members, state.HasAlarms);
-    }
 
-    private static string SeenIn(IReadOnlyList<MemberListItem> members) =>
+    /// <summary>Formats a member list so that equal memberships give equal texts. The text has the sorted member IDs,
+    /// each followed by "+" for a voter or "-" for a learner.</summary>
+    private static string FormatMembership(IReadOnlyList<MemberListItem> members) =>
         string.Join(' ', members.OrderBy(line => line.Id).Select(line => $"{line.Id:x}{(line.IsLearner ? "-" : "+")}"));
 
     private static DateTimeOffset? TimeOf(long seconds) =>

@@ -7,10 +7,12 @@ public sealed record MemberEndpoint(string Member, Uri Address, string Host)
     /// <summary>The CA bundle and client certificate; null without TLS.</summary>
     public TlsCredentials? Trust { get; init; }
 
-    /// <summary>Null if the operator uses no password.</summary>
+    /// <summary>The user and token with which the operator logs in to the member; null if the operator uses no
+    /// password.</summary>
     public MemberLogin? Login { get; init; }
 
-    /// <summary>The networks that the address must be in; null allows all.</summary>
+    /// <summary>The networks that the member's IP address must be in for the operator to connect. If this is null,
+    /// every address is allowed.</summary>
     public AddressRanges? Ranges { get; init; }
 }
 

@@ -16,43 +16,53 @@ public sealed class MemberLogin(string user, string password)
 
     public (string User, string Password) Credentials => (user, password);
 
-    /// <summary>Null before the first login.</summary>
+    /// <summary>The user and password with which the last successful login was made; null before the first
+    /// login.</summary>
     public (string User, string Password)? LastAccepted => _accepted?.ToValueTuple();
 
-    /// <summary>Other logins, which are tried if the cluster does not know this one.</summary>
+    /// <summary>Other users and passwords, which are tried in order if the cluster rejects
+    /// <see cref="Credentials"/>.</summary>
     public IReadOnlyList<(string User, string Password)> Spares { get; set; } = [];
 
-    /// <summary>Null before the first login.</summary>
+    /// <summary>The authentication token from the last login. It is null before the first login, and after
+    /// <see cref="ForgetToken"/>.</summary>
     public string? Token => _token;
 
-    /// <summary>A JWT has three parts, and a simple token has two.</summary>
+    /// <summary>Whether the present token is a JWT. A JWT has three parts that are separated by dots, whereas etcd's
+    /// simple token has two.</summary>
     public bool HasJwt => _token.AsSpan().Count('.') == 2;
 
     public MemberEndpoint? Voter => _voter;
 
     public void ForgetToken() => _token = null;
 
-    /// <summary>Remembers a member that can issue tokens.</summary>
+    /// <summary>Remembers a voting member. A learner cannot issue tokens, so a login for a call to a learner goes to
+    /// this voter instead.</summary>
     public void NoteVoter(MemberEndpoint voter) => _voter = voter;
 
-    /// <returns>The new token. While the kind of token changes, only some members accept it.</returns>
+    /// <summary>Logs in to get a new token. If the password is rejected, the method tries each of the
+    /// <see cref="Spares"/>.</summary>
+    /// <returns>The new token. While a rollout changes the kind of token that the members issue, only some members
+    /// accept it.</returns>
     /// <exception cref="RpcException">The login failed.</exception>
     public async Task<string?> RenewAsync(MemberChannels channels, MemberEndpoint member, CallOptions options)
     {
-        var left = new Queue<(string User, string Password)>([Credentials, .. Spares]);
+        var untried = new Queue<(string User, string Password)>([Credentials, .. Spares]);
         while (true)
         {
-            (string name, string secret) = left.Dequeue();
+            (string name, string secret) = untried.Dequeue();
             try
             {
                 string? token = await LogInAsync(
                     channels, member, new AuthenticateRequest { Name = name, Password = secret }, options);
-                _accepted = token is null ? _accepted : Tuple.Create(name, secret);
-                return _token = token;
+                if (token is not null)
+                    _accepted = Tuple.Create(name, secret);
+                _token = token;
+                return token;
             }
-            catch (RpcException exception) when (Logins.IsWrongPassword(exception) && left.Count > 0)
+            catch (RpcException exception) when (Logins.IsWrongPassword(exception) && untried.Count > 0)
             {
-                // Try the next one.
+                // The member rejected this password, so the loop goes on with the next user and password.
             }
         }
     }
@@ -67,7 +77,8 @@ public sealed class MemberLogin(string user, string password)
         catch (RpcException exception) when (
             exception.Status.Detail.Contains("learner", StringComparison.Ordinal) && _voter is { } voter)
         {
-            // A learner issues no tokens, but accepts those of the voters.
+            // A learner issues no tokens, but it accepts the tokens that voters issue, so the operator logs in at a
+            // voter.
             return await Logins.TokenAsync(new Auth.AuthClient(channels.For(voter)), request, options);
         }
     }

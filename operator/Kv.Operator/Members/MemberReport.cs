@@ -8,10 +8,13 @@ namespace Kv.Operator.Members;
 /// <param name="HasAlarms">Whether the member reports active alarms.</param>
 public sealed record MemberReport(ObservedMemberStatus Answer, IReadOnlyList<MemberListItem>? Members, bool HasAlarms)
 {
-    /// <summary>The error that shows that the operator lacks the root role. Only the leader is asked.</summary>
+    /// <summary>The error with which the member refused a call that needs the root role, which shows that the
+    /// operator's user lacks that role. Only the leader gets this call, so the value is null for other members, and
+    /// also if the leader did not refuse.</summary>
     public string? Denial { get; init; }
 
-    /// <summary>Null if it is not known.</summary>
+    /// <summary>Whether authentication is enabled in the cluster; null if the member was not asked or did not
+    /// answer.</summary>
     public bool? IsAuthEnabled { get; init; }
 }
 

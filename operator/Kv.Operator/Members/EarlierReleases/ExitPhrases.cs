@@ -1,6 +1,7 @@
 namespace Kv.Operator.Members.EarlierReleases;
 
-/// <summary>Guesses why a member has ended if its log states no reason, as in releases before 10.4.0.</summary>
+/// <summary>Guesses from phrases in a member's log why its process has exited. This is needed if the log states no exit
+/// reason, as in releases before 10.4.0.</summary>
 internal static class ExitPhrases
 {
     private static readonly string[] ExternalErrors =
@@ -14,7 +15,8 @@ internal static class ExitPhrases
         ["checksum", "is corrupt", "damaged", "data is missing", "remove this member"];
 
     /// <param name="message">The end of the member's log.</param>
-    /// <param name="error">The error with which it has exited by itself; empty if it was killed.</param>
+    /// <param name="error">The error with which the member's process exited by itself; empty if the process was
+    /// killed.</param>
     public static ExitReason ReasonOf(string message, string error)
     {
         if (Has(message, "the repair needs room for a second database file"))
@@ -26,8 +28,9 @@ internal static class ExitPhrases
         return Has(error, DataErrors) ? ExitReason.DatabaseDamaged : ExitReason.Other;
     }
 
-    /// <summary>Whether the log has an error that says nothing about the member's data. In every release, these also
-    /// come from a process whose flags are refused, or whose runtime fails.</summary>
+    /// <summary>Whether a member's log shows an error that comes from its environment, such as a full disk, and so says
+    /// nothing about the member's data. The check applies to every release, because a process that rejects its flags,
+    /// or whose runtime fails, also logs only such a phrase.</summary>
     public static bool BlamesEnvironment(string message) => Has(message, ExternalErrors);
 
     private static bool Has(string text, params string[] phrases) =>

@@ -2,17 +2,19 @@ using System.Text.RegularExpressions;
 
 namespace Kv.Operator.Members.EarlierReleases;
 
-/// <summary>Stands in for the command <c>snapshot verify</c> and for the reasons in a Job's result, which releases
-/// before 10.5.0 lack.</summary>
+/// <summary>Supports Jobs that run a kv-node release before 10.5.0. Those releases have no command <c>snapshot
+/// verify</c>, and their results state no reason for a failure, so this class uses another command and reads the reason
+/// from the error's text.</summary>
 internal static partial class JobPhrases
 {
     private const string NoEndpoints = "--endpoints=,";
 
-    /// <summary>A repeated <c>snapshot take</c> verifies the file that it finds. Without endpoints, it cannot take a
-    /// new one.</summary>
+    /// <summary>Returns the arguments that make an earlier release verify a stored snapshot. <c>snapshot take</c>
+    /// verifies the file if it already exists at the destination. The command gets no endpoints, so that it cannot take
+    /// a new snapshot if the file is missing.</summary>
     public static string[] VerifyCommand(string url) => ["snapshot", "take", NoEndpoints, $"--to={url}"];
 
-    /// <param name="arguments">The command that has failed.</param>
+    /// <param name="arguments">The arguments of the kv-node command that has failed.</param>
     public static JobFailure ReasonOf(string error, IList<string> arguments)
     {
         if (OwnerIn(error) is not null)
@@ -20,12 +22,14 @@ internal static partial class JobPhrases
         if (error.Contains("has no owner label", StringComparison.Ordinal))
             return JobFailure.NoOwner;
 
-        // It looks for members only if there is no file.
+        // "snapshot take" contacts members only if the file does not exist. So if a verification, which has no
+        // endpoints, reports that no member responded, the file is missing.
         bool soughtMembers = error.Contains("no member responded", StringComparison.Ordinal);
         return soughtMembers && arguments.Contains(NoEndpoints) ? JobFailure.FileMissing : JobFailure.Other;
     }
 
-    /// <returns>Null if the error is not about another owner's file.</returns>
+    /// <summary>Returns the owner named in an error which says that the snapshot file already exists and belongs to
+    /// another owner. Returns null for any other error.</summary>
     public static string? OwnerIn(string error) =>
         ForeignOwner().Match(error) is { Success: true } match ? match.Groups[1].Value : null;
 

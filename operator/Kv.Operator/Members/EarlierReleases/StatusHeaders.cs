@@ -7,9 +7,9 @@ using Metadata = Grpc.Core.Metadata;
 
 namespace Kv.Operator.Members.EarlierReleases;
 
-/// <summary>Stands in for the service MemberState, which etcd and releases before 10.5.0 lack. Those releases add
-/// headers to their answer of Maintenance.Status if the request names them. Each knows only some, and etcd none.
-/// </summary>
+/// <summary>Gets a member's description without the gRPC service MemberState, which etcd and kv-node releases before
+/// 10.5.0 lack. Those kv-node releases add the same facts as headers to their response to Maintenance.Status, if the
+/// request names the headers. Each release knows only some of the headers, and etcd knows none.</summary>
 internal static partial class StatusHeaders
 {
     private const string Release = "kv-release";
@@ -26,7 +26,8 @@ internal static partial class StatusHeaders
     private static readonly string[] Names =
         [Release, Clients, Writes, LastEntry, Checked, Repaired, Damaged, Hashes, Quotas, Seals.Header, Preferred];
 
-    /// <returns>The description, without the cluster's version.</returns>
+    /// <returns>The member's description. It lacks the cluster's version, which the Status call does not
+    /// report.</returns>
     public static async Task<MemberDescription> DescribeAsync(CallInvoker member, CallOptions options)
     {
         Metadata asked = [.. options.Headers ?? [], .. Names.Select(name => new Metadata.Entry(name, "?"))];
@@ -81,15 +82,22 @@ internal static partial class StatusHeaders
         _ => DamagedFile.None,
     };
 
-    // As in 3/1207.
-    private static LogPosition? ReadPosition(string? text) =>
-        text?.Split('/') is [var first, var second] &&
-        ulong.TryParse(first, NumberStyles.None, null, out ulong term) &&
-        ulong.TryParse(second, NumberStyles.None, null, out ulong index)
-            ? new LogPosition { Term = term, Index = index }
-            : null;
+    // Parses the term and index of a log entry, such as "3/1207". Returns null if the text is missing or has another
+    // form.
+    private static LogPosition? ReadPosition(string? text)
+    {
+        if (text?.Split('/') is not [var termText, var indexText])
+            return null;
+        if (!ulong.TryParse(termText, NumberStyles.None, null, out ulong term))
+            return null;
+        if (!ulong.TryParse(indexText, NumberStyles.None, null, out ulong index))
+            return null;
+        return new LogPosition { Term = term, Index = index };
+    }
 
-    // As in plain/10.0.0.7/0,tls/10.0.0.8/37, or "none".
+    // Parses a list of recent clients, such as "plain/10.0.0.7/0,tls/10.0.0.8/37". Each entry has the kind of
+    // connection, the address, and the seconds since the client was last seen. The text "none" gives an empty list, and
+    // a missing header gives null.
     private static RecentClients? ReadClients(string? text)
     {
         if (text is null)
@@ -106,7 +114,9 @@ internal static partial class StatusHeaders
         return recent;
     }
 
-    // As in "at revision 12: 5b65=123 (a copy), 73b0=unknown", or "none".
+    // Parses the result of a comparison of the members' data, such as "at revision 12: 5b65=123 (a copy),
+    // 73b0=unknown", in which each entry has a member's ID and its hash. Returns null if the header is missing or says
+    // "none".
     private static ComparedHashes? ReadHashes(string? text)
     {
         if (text is null || ComparedRevision().Match(text) is not { Success: true } revision)
