@@ -10,13 +10,13 @@ using Kv.Operator.Resources.Jobs;
 
 namespace Kv.Operator.Backups.Snapshots;
 
-/// <summary>Gives a restored KvSnapshot its status back, without taking it again. The status comes from the
-/// <see cref="SnapshotRecord"/>. If that is missing or unfinished, Jobs read the file: one learns its owner, and one
-/// verifies it.</summary>
+/// <summary>Rebuilds the status of a KvSnapshot that a backup tool has restored, without taking the snapshot again. The
+/// status comes from the <see cref="SnapshotRecord"/>. If the record is missing or shows an unfinished snapshot, Jobs
+/// read the existing file: the first finds the file's owner, and the second verifies the file.</summary>
 internal sealed class SnapshotAdoption(
     IKubernetesClient client, SnapshotStatusWriter writer, TimeProvider clock)
 {
-    /// <summary>A backup tool creates the objects of a namespace within this time.</summary>
+    /// <summary>The time within which a backup tool is assumed to restore all objects of a namespace.</summary>
     private static readonly TimeSpan RestoreTime = TimeSpan.FromMinutes(10);
 
     private static readonly TimeSpan Recheck = TimeSpan.FromSeconds(10);
@@ -25,23 +25,37 @@ internal sealed class SnapshotAdoption(
     private readonly SnapshotPrerequisites _prerequisites = new(client);
     private readonly JobRunner _jobs = new(client, clock);
 
-    /// <summary>Whether a KvSnapshot without a status was restored from a backup: it has Velero's label, or the UID of
-    /// another KvCluster.</summary>
-    public static bool LooksRestored(V1KvSnapshot snapshot, V1KvCluster? cluster) =>
-        snapshot.Status?.Phase is null && (snapshot.GetLabel(Names.VeleroRestore) is not null ||
-            (snapshot.GetAnnotation(Names.ClusterUid) is { } uid && uid != cluster?.Uid()));
+    /// <summary>Whether a KvSnapshot has no status and seems to come from a backup of Kubernetes objects, because it
+    /// has Velero's label or is annotated with the UID of another KvCluster.</summary>
+    public static bool LooksRestored(V1KvSnapshot snapshot, V1KvCluster? cluster)
+    {
+        if (snapshot.Status?.Phase is not null)
+            return false;
+        if (snapshot.GetLabel(Names.VeleroRestore) is not null)
+            return true;
+        return snapshot.GetAnnotation(Names.ClusterUid) is { } uid && uid != cluster?.Uid();
+    }
 
-    /// <summary>Whether an existing file belongs to a KvSnapshot that has no sign of being restored. That holds for a
-    /// scheduled snapshot, whose name is never reused, and for an object that was created together with its cluster,
-    /// and so restored with it. Otherwise the user expects a new snapshot, and an old file must not be accepted in its
-    /// place.</summary>
-    public static bool OwnsExistingFile(V1KvSnapshot snapshot, V1KvCluster? cluster) =>
-        snapshot.GetLabel(SnapshotNames.ScheduleLabel) is not null ||
-        (cluster is not null && snapshot.CreationTimestamp() < cluster.CreationTimestamp() + RestoreTime &&
-            snapshot.CreationTimestamp() < cluster.Status?.Conditions?
-                .FirstOrDefault(each => each is { Type: "Available", Status: "True" })?.LastTransitionTime);
+    /// <summary>Whether a KvSnapshot may adopt the file that already exists at its location, although the KvSnapshot
+    /// shows no sign of being restored. A scheduled KvSnapshot may, because its name is never reused. So may a
+    /// KvSnapshot that was created together with its cluster, because both were then restored from a backup. In all
+    /// other cases the user expects a new snapshot, and an old file must not be accepted in its place.</summary>
+    public static bool OwnsExistingFile(V1KvSnapshot snapshot, V1KvCluster? cluster)
+    {
+        if (snapshot.GetLabel(SnapshotNames.ScheduleLabel) is not null)
+            return true;
+        if (cluster is null)
+            return false;
 
-    /// <param name="owner">The owner of the file, if a Job has already reported it.</param>
+        DateTime? createdAt = snapshot.CreationTimestamp();
+        DateTime? availableSince = cluster.Status?.Conditions?
+            .FirstOrDefault(each => each is { Type: "Available", Status: "True" })?.LastTransitionTime;
+        return createdAt < cluster.CreationTimestamp() + RestoreTime && createdAt < availableSince;
+    }
+
+    /// <summary>Writes the first status of a restored KvSnapshot, from its record if it has one.</summary>
+    /// <param name="owner">The owner that is stored beside the file; null unless a Job has reported it.</param>
+    /// <returns>The requeue delay.</returns>
     public async Task<TimeSpan?> BeginAsync(V1KvSnapshot snapshot, string? owner, CancellationToken cancellationToken)
     {
         var record = SnapshotRecord.RecordToRestore(snapshot);
@@ -52,8 +66,9 @@ internal sealed class SnapshotAdoption(
             StartedAt = RequestTimeOf(snapshot),
         };
 
-        // Users can forge a record, even with this object's UID. The status is therefore marked as restored and not
-        // verified again: a record proves neither that the file exists nor that it may be accessed.
+        // Users can forge a record, even with this object's UID, so a record proves neither that the file exists nor
+        // that it may be accessed. The status therefore says that it was restored, and that no Job has verified the
+        // file since.
         (status.Restored, status.Reverified) = (true, null);
         (string phase, string reason, string message) = status.Phase switch
         {
@@ -68,15 +83,16 @@ internal sealed class SnapshotAdoption(
         return AtOnce;
     }
 
-    /// <summary>Runs a Job that checks the existing file. It waits for the Job's prerequisites without a deadline,
-    /// because a backup tool restores objects in any order.</summary>
+    /// <summary>Starts or follows the Job that checks a restored KvSnapshot's file. The wait for the Job's
+    /// prerequisites has no deadline, because a backup tool restores objects in any order.</summary>
+    /// <returns>The requeue delay.</returns>
     public async Task<TimeSpan?> CheckFileAsync(
         V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken)
     {
         V1Job? job =
             await client.GetAsync<V1Job>(SnapshotNames.CheckJobOf(snapshot), snapshot.Namespace(), cancellationToken);
         if (job is not null)
-            return await FollowAsync(snapshot, job, cancellationToken);
+            return await FollowCheckJobAsync(snapshot, job, cancellationToken);
         if (await _prerequisites.FindForReadingAsync(snapshot, reader: null, cancellationToken) is { } problem)
         {
             await writer.ReportAsync(
@@ -85,43 +101,43 @@ internal sealed class SnapshotAdoption(
         }
 
         V1KvSnapshot renewed = await BucketCredentials.RenewAsync(client, snapshot, reader: null, cancellationToken);
-        if (await _jobs.TryStartAsync(
-            SnapshotJob.Check(renewed, layout), snapshot, layout, cancellationToken) is { } refusal)
-        {
+        V1Job checkJob = SnapshotJob.Check(renewed, layout);
+        string? refusal = await _jobs.TryStartAsync(checkJob, snapshot, layout, cancellationToken);
+        if (refusal is not null)
             await writer.ReportAsync(snapshot, SnapshotReport.Pending, "NotAllowed", refusal, cancellationToken);
-        }
 
         return Recheck;
     }
 
-    private async Task<TimeSpan?> FollowAsync(V1KvSnapshot snapshot, V1Job job, CancellationToken cancellationToken)
+    private async Task<TimeSpan?> FollowCheckJobAsync(
+        V1KvSnapshot snapshot, V1Job job, CancellationToken cancellationToken)
     {
-        JobResult answer = await _jobs.ReadAsync(job, cancellationToken);
+        JobResult result = await _jobs.ReadAsync(job, cancellationToken);
         V1JobCondition? failed =
-            await _jobs.EndIfLateAsync(job, answer, SnapshotJob.DeadlineOf(snapshot), cancellationToken);
-        if (answer.Revision is not null)
+            await _jobs.EndIfLateAsync(job, result, SnapshotJob.DeadlineOf(snapshot), cancellationToken);
+        if (result.Revision is not null)
         {
-            string message = $"The existing snapshot of revision {answer.Revision} is verified.";
-            await writer.FinishAsync(snapshot, answer, message, cancellationToken);
+            string message = $"The existing snapshot of revision {result.Revision} is verified.";
+            await writer.FinishAsync(snapshot, result, message, cancellationToken);
         }
-        else if (answer.OtherOwner is { } owner && snapshot.Status.Owner is null)
+        else if (result.OtherOwner is { } owner && snapshot.Status.Owner is null)
         {
             await writer.ReportAsync(
                 snapshot, SnapshotReport.Verifying, "Verifying", "Verifying the existing file.", cancellationToken,
                 status => status.Owner = owner);
         }
-        else if (FailureOf(snapshot, failed, answer) is { } failure)
+        else if (FailureOf(snapshot, failed, result) is { } failure)
         {
             await writer.ReportAsync(
                 snapshot, SnapshotReport.Failed, failure.Reason, failure.Message, cancellationToken);
         }
-        else if (answer.HasPods || !JobConditions.IsComplete(job))
+        else if (result.HasPods || !JobConditions.IsComplete(job))
         {
-            string message = answer.Problem is { } problem
+            string message = result.Problem is { } problem
                 ? SnapshotReport.DescribeProblem(job, problem)
                 : $"The Job {job.Name()} is reading the existing file.";
             await writer.ReportAsync(snapshot, SnapshotReport.Verifying, "Verifying", message, cancellationToken);
-            await _jobs.RetryAsync(answer, cancellationToken);
+            await _jobs.RetryAsync(result, cancellationToken);
             return Recheck;
         }
 
@@ -129,10 +145,10 @@ internal sealed class SnapshotAdoption(
         return AtOnce;
     }
 
-    private static Assessment? FailureOf(V1KvSnapshot snapshot, V1JobCondition? failed, JobResult answer)
+    private static Assessment? FailureOf(V1KvSnapshot snapshot, V1JobCondition? failed, JobResult result)
     {
         string location = SnapshotStorage.Of(snapshot).Location;
-        if (answer.Failure is JobFailure.FileMissing or JobFailure.NoOwner or JobFailure.OtherOwner)
+        if (result.Failure is JobFailure.FileMissing or JobFailure.NoOwner or JobFailure.OtherOwner)
         {
             return Assessment.Problem(
                 "FileMissing",
@@ -142,7 +158,7 @@ internal sealed class SnapshotAdoption(
 
         return failed is not null
             ? Assessment.Problem("JobFailed", $"The file {location} could not be verified, and is kept: " +
-                (answer.Problem ?? failed.Message))
+                (result.Problem ?? failed.Message))
             : null;
     }
 

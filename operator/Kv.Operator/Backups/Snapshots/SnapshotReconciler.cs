@@ -17,9 +17,9 @@ namespace Kv.Operator.Backups.Snapshots;
 /// Pending ──► Running ──► Verifying ──► Done
 ///                └──► Failed
 ///
-/// Pending: a prerequisite is missing.  Verifying: the Job has ended; its result is awaited.
+/// Pending: a prerequisite is missing.  Verifying: the Job has ended, and the operator waits for its result.
 /// </code>
-/// A KvSnapshot that a backup tool has restored goes to <see cref="SnapshotAdoption"/> instead.</summary>
+/// <see cref="SnapshotAdoption"/> handles a KvSnapshot that a backup tool has restored.</summary>
 public sealed class SnapshotReconciler(
     IKubernetesClient client, ISnapshotEvents events, OperatorDefaults defaults, TimeProvider clock)
 {
@@ -30,19 +30,20 @@ public sealed class SnapshotReconciler(
     private static readonly TimeSpan AtOnce = TimeSpan.FromMilliseconds(50);
 
     private readonly SnapshotPrerequisites _prerequisites = new(client);
-    private readonly DeletionWithFinalizer _removal = new(client, events, defaults, clock);
+    private readonly DeletionWithFinalizer _deletion = new(client, events, defaults, clock);
     private readonly AutomaticRuns _runs = new(client, events);
     private readonly SnapshotFolders _folders = new(client);
     private readonly JobRunner _jobs = new(client, clock);
     private readonly SnapshotStatusWriter _writer = new(client, events, clock);
 
-    /// <summary>Replaces the finalizer where the operator's permissions allow it. If null, the finalizer is used.
-    /// </summary>
+    /// <summary>Cleans up after deleted KvSnapshots without a finalizer, in namespaces where the operator's permissions
+    /// allow that. If this property is null, a finalizer is always used for the cleanup.</summary>
     public IDeletionWatch? Deletions { get; init; }
 
     private SnapshotAdoption Adoption => field ??= new SnapshotAdoption(client, _writer, clock);
 
-    /// <summary>Whether the snapshot is finished, and its status and record are up to date.</summary>
+    /// <summary>Whether a KvSnapshot needs no further work: it is Done or Failed, and both its status and the copy of
+    /// the status in its annotation are up to date.</summary>
     public static bool IsSettled(V1KvSnapshot snapshot) =>
         SnapshotReport.IsOver(snapshot) && snapshot.Status.ObservedGeneration == snapshot.Generation() &&
         !SnapshotRecord.AwaitsAdoption(snapshot) && SnapshotRecord.UpdateOf(snapshot) is null;
@@ -59,8 +60,9 @@ public sealed class SnapshotReconciler(
         if (snapshot is null)
             return null;
         if (snapshot.DeletionTimestamp() is not null)
-            return await _removal.AdvanceAsync(snapshot, cancellationToken);
-        if (await KeepFinalizerAsync(snapshot, cancellationToken))
+            return await _deletion.AdvanceAsync(snapshot, cancellationToken);
+        bool hasChangedFinalizer = await UpdateFinalizerAsync(snapshot, cancellationToken);
+        if (hasChangedFinalizer)
             return AtOnce;
         if (IsSettled(snapshot))
             return null;
@@ -77,20 +79,26 @@ public sealed class SnapshotReconciler(
 
         if (snapshot.Status?.Restored == true)
             return await Adoption.CheckFileAsync(snapshot, layout, cancellationToken);
-        if (cluster is not null && await _runs.RejectUnaskedAsync(snapshot, cluster, cancellationToken))
-            return AtOnce;
+        if (cluster is not null)
+        {
+            bool wasRejected = await _runs.RejectUnaskedAsync(snapshot, cluster, cancellationToken);
+            if (wasRejected)
+                return AtOnce;
+        }
+
         V1Job? job = await client.GetAsync<V1Job>(SnapshotNames.TakeJobOf(snapshot), @namespace, cancellationToken);
         if (job is not null)
             return await FollowAsync(snapshot, cluster, job, cancellationToken);
 
         if (await _prerequisites.FindAsync(snapshot, cluster, layout, cancellationToken) is not { } problem)
-            return await BeginAsync(snapshot, layout, cancellationToken);
-        return await AwaitAsync(snapshot, problem.Reason, problem.Message, cancellationToken);
+            return await StartJobAsync(snapshot, layout, cancellationToken);
+        return await ReportPendingAsync(snapshot, problem.Reason, problem.Message, cancellationToken);
     }
 
-    /// <summary>Reports why the snapshot is pending. Fails it at its deadline, because it blocks later snapshots.
-    /// </summary>
-    private async Task<TimeSpan?> AwaitAsync(
+    /// <summary>Reports why a snapshot cannot start yet. Once the snapshot has waited past its deadline, this method
+    /// fails it instead, because a pending snapshot blocks later snapshots.</summary>
+    /// <returns>The requeue delay; null if the snapshot has failed.</returns>
+    private async Task<TimeSpan?> ReportPendingAsync(
         V1KvSnapshot snapshot, string reason, string message, CancellationToken cancellationToken)
     {
         DateTime now = clock.GetUtcNow().UtcDateTime;
@@ -109,9 +117,10 @@ public sealed class SnapshotReconciler(
         return null;
     }
 
-    /// <summary>Adds or removes the finalizer. It is needed only if the file is to be deleted with the KvSnapshot.
-    /// </summary>
-    private async Task<bool> KeepFinalizerAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken)
+    /// <summary>Adds or removes the KvSnapshot's finalizer, which is needed only if the file is to be deleted with the
+    /// KvSnapshot.</summary>
+    /// <returns>True if the KvSnapshot was changed; false if it was already correct.</returns>
+    private async Task<bool> UpdateFinalizerAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken)
     {
         bool isWanted = await NeedsFinalizerAsync(snapshot, cancellationToken);
         if (snapshot.HasFinalizer(SnapshotNames.Finalizer) == isWanted)
@@ -126,24 +135,23 @@ public sealed class SnapshotReconciler(
         return true;
     }
 
-    private async Task<TimeSpan?> BeginAsync(
+    private async Task<TimeSpan?> StartJobAsync(
         V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken)
     {
         if (Deletions?.IsPending(snapshot) == true)
             return Soon;
-        if (Deletions is not null
-            && await Deletions.Snapshots.FindJobAtAsync(snapshot, cancellationToken) is { } deleting)
+        V1Job? deleteJob =
+            Deletions is null ? null : await Deletions.Snapshots.FindJobAtAsync(snapshot, cancellationToken);
+        if (deleteJob is not null)
         {
-            string message = $"Waiting for the Job {deleting.Name()} to delete an earlier snapshot of this name.";
-            return await AwaitAsync(snapshot, "ForeignObject", message, cancellationToken);
+            string message = $"Waiting for the Job {deleteJob.Name()} to delete an earlier snapshot of this name.";
+            return await ReportPendingAsync(snapshot, "ForeignObject", message, cancellationToken);
         }
 
         if (snapshot.GetLabel(SnapshotNames.ScheduleLabel) is not null && ForeignBackups.IsUndecided(layout))
             return Soon;
 
-        V1KvSnapshot? original = snapshot.Spec.CopyOf is { } name
-            ? await client.GetAsync<V1KvSnapshot>(name, snapshot.Namespace(), cancellationToken)
-            : null;
+        V1KvSnapshot? original = await FindOriginalAsync(snapshot, cancellationToken);
         if (snapshot.Spec.CopyOf is not null && original is null)
             return Soon;
         string? location = original is null
@@ -155,7 +163,9 @@ public sealed class SnapshotReconciler(
             client,
             new(layout, snapshot.Spec.Destination) { ServiceAccountName = snapshot.Spec.ServiceAccountName },
             cancellationToken);
-        DateTime? begun = snapshot.Status?.StartedAt;
+
+        // Record the start before creating the Job, so that the status shows every file that a Job may have written.
+        DateTime? earlierStart = snapshot.Status?.StartedAt;
         string running = $"The Job {SnapshotNames.TakeJobOf(snapshot)} is taking the snapshot.";
         snapshot = await _writer.ReportAsync(
             snapshot, SnapshotReport.Running, "Running", running, cancellationToken, status =>
@@ -171,34 +181,52 @@ public sealed class SnapshotReconciler(
         if (await _jobs.TryStartAsync(job, snapshot, layout, cancellationToken) is not { } refusal)
             return Recheck;
 
-        snapshot.Status.StartedAt = begun; // there is no Job
-        return await AwaitAsync(snapshot, "NotAllowed", refusal, cancellationToken);
+        // The API server rejected the Job, so the snapshot has not started after all.
+        snapshot.Status.StartedAt = earlierStart;
+        return await ReportPendingAsync(snapshot, "NotAllowed", refusal, cancellationToken);
     }
 
+    /// <summary>Reads the KvSnapshot that <c>spec.copyOf</c> names.</summary>
+    /// <returns>Null if the snapshot is not a copy, or if its original does not exist.</returns>
+    private async Task<V1KvSnapshot?> FindOriginalAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken) =>
+        snapshot.Spec.CopyOf is { } name
+            ? await client.GetAsync<V1KvSnapshot>(name, snapshot.Namespace(), cancellationToken)
+            : null;
+
+    /// <summary>Copies the progress or the result of a snapshot's Job into the KvSnapshot's status.</summary>
+    /// <returns>The requeue delay; null for no requeue.</returns>
     private async Task<TimeSpan?> FollowAsync(
         V1KvSnapshot snapshot, V1KvCluster? cluster, V1Job job, CancellationToken cancellationToken)
     {
         if (!job.IsOwnedBy(snapshot))
         {
             string message = $"The Job {job.Name()} already exists and does not belong to this snapshot. Delete it.";
-            return await AwaitAsync(snapshot, "ForeignObject", message, cancellationToken);
+            return await ReportPendingAsync(snapshot, "ForeignObject", message, cancellationToken);
         }
 
-        JobResult answer = await _jobs.ReadAsync(job, cancellationToken);
-        if (answer.Revision is not null)
+        JobResult result = await _jobs.ReadAsync(job, cancellationToken);
+        if (result.Revision is not null)
         {
-            await FinishAsync(snapshot, answer, cancellationToken);
-            if (answer.LingeringPod is not null)
-                await client.DeleteAsync(job, "Background", cancellationToken); // Its sidecar would hold the volume.
+            await FinishAsync(snapshot, result, cancellationToken);
+
+            // A sidecar keeps the pod running, and a running pod would keep the destination's volume attached.
+            if (result.LingeringPod is not null)
+                await client.DeleteAsync(job, "Background", cancellationToken);
             return null;
         }
 
-        if (cluster is not null && await _jobs.DropIfStuckAsync(job, answer, new(cluster, defaults), cancellationToken))
-            return Soon;
-        if (answer.OtherOwner is { } owner)
+        if (cluster is not null)
+        {
+            var layout = new ClusterLayout(cluster, defaults);
+            bool wasDropped = await _jobs.DropIfStuckAsync(job, result, layout, cancellationToken);
+            if (wasDropped)
+                return Soon;
+        }
+
+        if (result.OtherOwner is { } owner)
             return await ResolveCollisionAsync(snapshot, cluster, job, owner, cancellationToken);
-        string? problem = answer.Problem ?? (answer.HasPods ? null : snapshot.Status?.JobProblem);
-        if (await _jobs.EndIfLateAsync(job, answer, SnapshotJob.DeadlineOf(snapshot), cancellationToken) is { } failed)
+        string? problem = result.Problem ?? (result.HasPods ? null : snapshot.Status?.JobProblem);
+        if (await _jobs.EndIfLateAsync(job, result, SnapshotJob.DeadlineOf(snapshot), cancellationToken) is { } failed)
         {
             string reason = failed.Reason == "DeadlineExceeded" ? "DeadlineExceeded" : "JobFailed";
             string why = problem ?? failed.Message ?? "its Job reported no reason";
@@ -215,14 +243,14 @@ public sealed class SnapshotReconciler(
             await _writer.ReportAsync(
                 snapshot, SnapshotReport.Running, "Running", message, cancellationToken,
                 status => status.JobProblem = problem);
-            await _jobs.RetryAsync(answer, cancellationToken);
+            await _jobs.RetryAsync(result, cancellationToken);
             return Recheck;
         }
 
         await _writer.ReportAsync(
             snapshot, SnapshotReport.Verifying, "Verifying", "The Job has finished. Waiting for its result.",
             cancellationToken);
-        if (!answer.HasPods)
+        if (!result.HasPods)
         {
             // The result was lost with the Job's pods. A new Job will find the existing snapshot.
             await client.DeleteAsync(job, "Background", cancellationToken);
@@ -231,26 +259,26 @@ public sealed class SnapshotReconciler(
         return Soon;
     }
 
-    /// <summary>A Job compares a copy only with the original's label, which can be replaced together with the file.
-    /// </summary>
-    private async Task FinishAsync(V1KvSnapshot snapshot, JobResult answer, CancellationToken cancellationToken)
+    /// <summary>Records the result of a Job that has succeeded. A copy fails here if its SHA-256 differs from the one
+    /// in the original KvSnapshot's status. The Job cannot detect that, because it compares the copy only with the
+    /// label file beside the original, which can be replaced together with the original.</summary>
+    private async Task FinishAsync(V1KvSnapshot snapshot, JobResult result, CancellationToken cancellationToken)
     {
-        V1KvSnapshot? original = snapshot.Spec.CopyOf is { } name
-            ? await client.GetAsync<V1KvSnapshot>(name, snapshot.Namespace(), cancellationToken)
-            : null;
-        if (original?.Status?.Sha256 is { Length: > 0 } expected && answer.Sha256 != expected)
+        V1KvSnapshot? original = await FindOriginalAsync(snapshot, cancellationToken);
+        if (original?.Status?.Sha256 is { Length: > 0 } expected && result.Sha256 != expected)
         {
             string message = $"The snapshot failed: the file of {original.Name()} was replaced. It has the SHA-256 " +
-                $"{answer.Sha256} instead of {expected}. Delete this copy's file, and take a new snapshot.";
+                $"{result.Sha256} instead of {expected}. Delete this copy's file, and take a new snapshot.";
             await _writer.ReportAsync(snapshot, SnapshotReport.Failed, "JobFailed", message, cancellationToken);
             return;
         }
 
-        string done = $"The snapshot of revision {answer.Revision} is stored and verified.";
-        await _writer.FinishAsync(snapshot, answer, done, cancellationToken);
+        string done = $"The snapshot of revision {result.Revision} is stored and verified.";
+        await _writer.FinishAsync(snapshot, result, done, cancellationToken);
     }
 
-    /// <summary>The Job has found another owner's file at the location, so retrying it would not help.</summary>
+    /// <summary>Handles a Job that has found another owner's file at the snapshot's location. Retrying the Job would
+    /// not help, so the KvSnapshot either adopts the file or fails.</summary>
     private async Task<TimeSpan?> ResolveCollisionAsync(
         V1KvSnapshot snapshot, V1KvCluster? cluster, V1Job job, string owner, CancellationToken cancellationToken)
     {
@@ -270,8 +298,8 @@ public sealed class SnapshotReconciler(
         return AtOnce;
     }
 
-    /// <summary>Updates a finished snapshot after a change of its spec, and completes one of an earlier release.
-    /// </summary>
+    /// <summary>Rewrites the status of a finished KvSnapshot, so that it covers a changed spec and has the fields that
+    /// an earlier release of the operator did not write.</summary>
     private async Task RefreshAsync(V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken)
     {
         KvSnapshotStatus status = SnapshotReport.Make(

@@ -23,8 +23,8 @@ internal sealed class SnapshotStatusWriter(IKubernetesClient client, ISnapshotEv
         return WriteAsync(snapshot, status, cancellationToken);
     }
 
-    /// <summary>Like <see cref="ReportAsync"/>, but builds on <paramref name="facts"/> instead of the stored
-    /// status.</summary>
+    /// <summary>Writes a KvSnapshot's status with the given phase, reason and message. All other fields come from
+    /// <paramref name="facts"/>, whereas <see cref="ReportAsync"/> keeps them from the stored status.</summary>
     public Task<V1KvSnapshot> ReplaceAsync(
         V1KvSnapshot snapshot,
         KvSnapshotStatus facts,
@@ -38,7 +38,8 @@ internal sealed class SnapshotStatusWriter(IKubernetesClient client, ISnapshotEv
             snapshot, SnapshotReport.Make(source, phase, reason, message, clock.GetUtcNow()), cancellationToken);
     }
 
-    /// <param name="message">The message for a verified snapshot.</param>
+    /// <summary>Sets the phase Done, and copies the Job's result into the KvSnapshot's status.</summary>
+    /// <param name="message">The status message, which is used only if the Job has verified the snapshot.</param>
     public Task<V1KvSnapshot> FinishAsync(
         V1KvSnapshot snapshot, JobResult answer, string message, CancellationToken cancellationToken)
     {
@@ -62,11 +63,11 @@ internal sealed class SnapshotStatusWriter(IKubernetesClient client, ISnapshotEv
     {
         if (!SnapshotReport.AreEqual(snapshot.Status, status))
         {
-            string? before = SnapshotReport.ReasonOf(snapshot);
+            string? previousReason = SnapshotReport.ReasonOf(snapshot);
             V1KvSnapshot changed = KubernetesJson.Clone(snapshot);
             changed.Status = status;
             snapshot = await client.PatchStatusAsync(snapshot, changed, cancellationToken);
-            if (SnapshotReport.ReasonOf(snapshot) is { } reason && reason != before)
+            if (SnapshotReport.ReasonOf(snapshot) is { } reason && reason != previousReason)
             {
                 bool isWarning = status.Phase is SnapshotReport.Pending or SnapshotReport.Failed ||
                     reason == SnapshotReport.Unconfirmed;
@@ -84,7 +85,9 @@ internal sealed class SnapshotStatusWriter(IKubernetesClient client, ISnapshotEv
         }
         catch (KubernetesException exception) when (exception.IsForbidden || exception.IsInvalid)
         {
-            return snapshot; // A policy must not stop backups. Without the record, a Job reads the file.
+            // A policy that forbids the annotation must not stop backups. If the KvSnapshot is later restored without
+            // its record, a Job rebuilds the status from the file.
+            return snapshot;
         }
     }
 }

@@ -5,7 +5,8 @@ using Kv.Operator.Resources.ApiCalls;
 
 namespace Kv.Operator.Backups.Snapshots.Deletion;
 
-/// <summary>The target of a delete request: the object itself, its namespace or its CRD.</summary>
+/// <summary>Says why an object is being deleted: a request has deleted the object itself, its whole namespace, or its
+/// CRD.</summary>
 internal enum DeletionScope
 {
     Itself,
@@ -13,15 +14,18 @@ internal enum DeletionScope
     Definition,
 }
 
-/// <summary>Finds out whether an object is being deleted only because its namespace or its CRD is. The object does not
-/// show this, and an operator that is limited to some namespaces may read neither. But the API server refuses to
-/// create objects in both cases and says why, so the probe creates a copy as a dry run.</summary>
+/// <summary>Finds out whether an object is being deleted only because its namespace or its CRD is being deleted. The
+/// object does not show the cause, and an operator that is limited to some namespaces may not be allowed to read
+/// namespaces or CRDs. But in both cases the API server refuses to create objects and says why, so the probe creates a
+/// copy of the object as a dry run.</summary>
 internal static class DeletionProbe
 {
-    // The status code is 405 or 403, depending on the Kubernetes version. The text is the same.
+    // A terminating CRD is recognized by this text in the API server's refusal, because the status code is 405 or 403,
+    // depending on the Kubernetes version.
     private const string DefinitionTerminating = "custom resource definition is terminating";
 
-    /// <exception cref="KubernetesException">The answer does not show the scope.</exception>
+    /// <exception cref="KubernetesException">The dry run failed with an error that does not show why the object is
+    /// being deleted.</exception>
     public static async Task<DeletionScope> AskAsync<TEntity>(
         IKubernetesClient client, TEntity entity, CancellationToken cancellationToken)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
@@ -52,7 +56,8 @@ internal static class DeletionProbe
         if (refused.Causes.Any(cause => cause.Reason == StatusReason.NamespaceTerminating))
             return DeletionScope.Namespace;
 
-        // The API server makes these checks after the two above.
+        // The API server checks for a duplicate name, the quota and validity only after it has checked that neither the
+        // CRD nor the namespace is terminating. So these errors show that only the object is being deleted.
         return refused.IsAlreadyExists || refused.IsOverQuota || refused.IsInvalid ? DeletionScope.Itself : null;
     }
 }

@@ -11,14 +11,16 @@ using Kv.Operator.Resources.Jobs;
 
 namespace Kv.Operator.Backups.Snapshots.Deletion;
 
-/// <summary>Finalizes a KvSnapshot: stops the Job that may still write the file, has another Job delete the file, then
-/// removes the finalizer. The file is kept unless the deletion was aimed at this KvSnapshot itself.</summary>
+/// <summary>Finalizes a deleted KvSnapshot: stops the Job that may still write the file, runs another Job that deletes
+/// the file, and then removes the finalizer. The file is kept if the KvSnapshot may have been deleted only as a side
+/// effect, for example with its namespace, its CRD or its Helm release.</summary>
 internal sealed class DeletionWithFinalizer(
     IKubernetesClient client, ISnapshotEvents events, OperatorDefaults defaults, TimeProvider clock)
 {
     private const string HelmRelease = "meta.helm.sh/release-name";
 
-    /// <summary>Time for the cache of every API server to show that a CRD is terminating.</summary>
+    /// <summary>How long to wait after a KvSnapshot's deletion before asking whether its CRD is being deleted too. The
+    /// caches of all API servers need this time to show that a CRD is terminating.</summary>
     private static readonly TimeSpan CacheDelay = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan Recheck = TimeSpan.FromSeconds(10);
@@ -32,7 +34,7 @@ internal sealed class DeletionWithFinalizer(
     {
         if (!snapshot.HasFinalizer(SnapshotNames.Finalizer))
             return null;
-        if (await EndTakingAsync(snapshot, cancellationToken))
+        if (await StopTakeJobAsync(snapshot, cancellationToken))
             return Soon;
         if (!HasFileToDelete(snapshot))
             return await RemoveFinalizerAsync(snapshot, cancellationToken);
@@ -44,9 +46,8 @@ internal sealed class DeletionWithFinalizer(
             V1KvCluster? cluster =
                 await client.GetAsync<V1KvCluster>(snapshot.Spec.Cluster, snapshot.Namespace(), cancellationToken);
             var layout = new ClusterLayout(cluster ?? new V1KvCluster(), defaults);
-            string? reason =
-                SnapshotLineage.FindProblem(snapshot, layout)
-                    ?? await FindReasonToKeepAsync(snapshot, cluster, cancellationToken);
+            string? reason = SnapshotLineage.FindProblem(snapshot, layout);
+            reason ??= await FindReasonToKeepAsync(snapshot, cluster, cancellationToken);
             if (reason is null)
                 return await DeleteAsync(snapshot, layout, cancellationToken);
             events.Publish(snapshot, isWarning: false, "SnapshotRetained",
@@ -56,7 +57,7 @@ internal sealed class DeletionWithFinalizer(
         catch (KubernetesException exception)
             when (exception.IsForbidden || exception.Code == HttpStatusCode.BadRequest)
         {
-            return Block(snapshot, $"The API server rejected a request: {exception.Status.Message}.");
+            return ReportBlocked(snapshot, $"The API server rejected a request: {exception.Status.Message}.");
         }
     }
 
@@ -64,8 +65,9 @@ internal sealed class DeletionWithFinalizer(
         snapshot.Spec.DeletionPolicy == SnapshotDeletion.Delete &&
         snapshot.Status is { StartedAt: not null } or { Restored: true };
 
-    /// <summary>A deletion by Helm or by the garbage collector looks the same as one by a person.</summary>
-    /// <returns>The reason to keep the file; null if neither can have deleted the KvSnapshot.</returns>
+    /// <summary>Checks whether Helm or the garbage collector may have deleted the KvSnapshot. Such a deletion looks the
+    /// same as a deletion by a person, so the file is kept whenever one is possible.</summary>
+    /// <returns>The reason to keep the file; null if neither of the two can have deleted the KvSnapshot.</returns>
     public static string? FindOtherDeleter(V1KvSnapshot snapshot, V1KvCluster? cluster)
     {
         if (snapshot.GetAnnotation(HelmRelease) is { } release)
@@ -79,18 +81,23 @@ internal sealed class DeletionWithFinalizer(
     private async Task<string?> FindReasonToKeepAsync(
         V1KvSnapshot snapshot, V1KvCluster? cluster, CancellationToken cancellationToken)
     {
-        return FindOtherDeleter(snapshot, cluster)
-            ?? await _prerequisites.FindReasonToKeepAsync(snapshot, cancellationToken)
-            ?? await DeletionProbe.AskAsync(client, snapshot, cancellationToken) switch
-            {
-                DeletionScope.Definition => "the KvSnapshot CRD is being deleted",
-                DeletionScope.Namespace => "the namespace is being deleted",
-                _ => null,
-            };
+        if (FindOtherDeleter(snapshot, cluster) is { } otherDeleter)
+            return otherDeleter;
+        if (await _prerequisites.FindReasonToKeepAsync(snapshot, cancellationToken) is { } notAllowed)
+            return notAllowed;
+
+        DeletionScope scope = await DeletionProbe.AskAsync(client, snapshot, cancellationToken);
+        return scope switch
+        {
+            DeletionScope.Definition => "the KvSnapshot CRD is being deleted",
+            DeletionScope.Namespace => "the namespace is being deleted",
+            _ => null,
+        };
     }
 
-    /// <returns>Whether the Job that takes the snapshot still exists.</returns>
-    private async Task<bool> EndTakingAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken)
+    /// <summary>Deletes the Job that takes the snapshot, so that the Job cannot write the file again.</summary>
+    /// <returns>True if the Job still exists, so that the caller must wait; false once it is gone.</returns>
+    private async Task<bool> StopTakeJobAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken)
     {
         V1Job? job =
             await client.GetAsync<V1Job>(SnapshotNames.TakeJobOf(snapshot), snapshot.Namespace(), cancellationToken);
@@ -98,7 +105,7 @@ internal sealed class DeletionWithFinalizer(
             return false;
         if (job.DeletionTimestamp() is null)
         {
-            // With foreground deletion, the Job disappears only after its pods.
+            // With foreground deletion, the Job disappears only after its pods, so a missing Job has no writer left.
             await client.DeleteAsync(job, "Foreground", cancellationToken);
         }
 
@@ -113,14 +120,14 @@ internal sealed class DeletionWithFinalizer(
         if (job is not null)
             return await FollowAsync(snapshot, job, cancellationToken);
         if (snapshot.Status.LockedUntil > clock.GetUtcNow().UtcDateTime)
-            return AwaitLock(snapshot, snapshot.Status.LockedUntil);
+            return ReportLock(snapshot, snapshot.Status.LockedUntil);
 
         V1KvSnapshot renewed = await BucketCredentials.RenewAsync(client, snapshot, reader: null, cancellationToken);
         Assessment? problem = await _prerequisites.FindAtDestinationAsync(renewed, cancellationToken);
         if (problem?.Reason == "ClaimMissing")
-            return await RemoveFinalizerAsync(snapshot, cancellationToken); // the file was deleted with the volume
+            return await RemoveFinalizerAsync(snapshot, cancellationToken); // The file was deleted with its volume.
         if (problem is not null)
-            return Block(snapshot, problem.Message);
+            return ReportBlocked(snapshot, problem.Message);
         await _jobs.StartAsync(SnapshotJob.Delete(renewed, layout), snapshot, layout, cancellationToken);
         return Recheck;
     }
@@ -129,36 +136,36 @@ internal sealed class DeletionWithFinalizer(
     {
         if (!job.IsOwnedBy(snapshot))
             return Recheck;
-        JobResult answer = await _jobs.ReadAsync(job, cancellationToken);
-        if (answer.IsLocked)
-            return AwaitLock(snapshot, answer.LockedUntil); // the Job is recreated after its TTL
-        if (answer.HasSucceeded || JobConditions.IsComplete(job))
+        JobResult result = await _jobs.ReadAsync(job, cancellationToken);
+        if (result.IsLocked)
+            return ReportLock(snapshot, result.LockedUntil); // A new Job tries again once this Job's TTL expires.
+        if (result.HasSucceeded || JobConditions.IsComplete(job))
         {
             events.Publish(snapshot, isWarning: false, "SnapshotDeleted",
                 $"The snapshot was deleted: {SnapshotStorage.Of(snapshot).Location}");
             return await RemoveFinalizerAsync(snapshot, cancellationToken);
         }
 
-        if (_jobs.FailureOf(job, answer) is not { } failed)
+        if (_jobs.FailureOf(job, result) is not { } failed)
         {
-            await _jobs.RetryAsync(answer, cancellationToken);
-            return answer.Problem is { } problem
-                ? Block(snapshot, $"{SnapshotReport.DescribeProblem(job, problem)}.")
+            await _jobs.RetryAsync(result, cancellationToken);
+            return result.Problem is { } problem
+                ? ReportBlocked(snapshot, $"{SnapshotReport.DescribeProblem(job, problem)}.")
                 : Recheck;
         }
 
         events.Publish(snapshot, isWarning: true, "DeletionFailed",
-            $"The snapshot could not be deleted: {answer.Problem ?? failed.Message}");
-        return TimeSpan.FromMinutes(1); // the Job is recreated after its TTL
+            $"The snapshot could not be deleted: {result.Problem ?? failed.Message}");
+        return TimeSpan.FromMinutes(1); // A new Job tries again once the failed Job's TTL expires.
     }
 
-    private TimeSpan AwaitLock(V1KvSnapshot snapshot, DateTime? until)
+    private TimeSpan ReportLock(V1KvSnapshot snapshot, DateTime? until)
     {
         events.Publish(snapshot, isWarning: false, "DeletionWaiting", SnapshotReport.Locked(snapshot, until));
         return TimeSpan.FromMinutes(10);
     }
 
-    private TimeSpan Block(V1KvSnapshot snapshot, string cause)
+    private TimeSpan ReportBlocked(V1KvSnapshot snapshot, string cause)
     {
         events.Publish(snapshot, isWarning: true, "DeletionBlocked",
             "The snapshot file cannot be deleted. " +
@@ -176,7 +183,7 @@ internal sealed class DeletionWithFinalizer(
         }
         catch (KubernetesException exception) when (exception.IsNotFound)
         {
-            // An earlier reconcile removed the finalizer.
+            // The KvSnapshot is already gone, because an earlier reconcile removed the finalizer.
         }
 
         return null;

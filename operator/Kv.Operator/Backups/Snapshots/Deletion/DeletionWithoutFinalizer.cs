@@ -9,12 +9,13 @@ using Kv.Operator.Resources.Jobs;
 
 namespace Kv.Operator.Backups.Snapshots.Deletion;
 
-/// <summary>Deletes the file of a KvSnapshot that no longer exists. The Job has no owner and carries the KvSnapshot in
-/// an annotation, so a restarted operator can report on it and retry it.</summary>
+/// <summary>Runs a Job that deletes the file of a KvSnapshot that no longer exists. The Job has no owner and carries
+/// the KvSnapshot in an annotation, so that a restarted operator can report on the Job and retry it.</summary>
 public sealed class DeletionWithoutFinalizer(
     IKubernetesClient client, ISnapshotEvents events, OperatorDefaults defaults, TimeProvider clock)
 {
-    /// <summary>On these Jobs: a label with the value "true", and an annotation with the KvSnapshot as JSON.</summary>
+    /// <summary>The key of both a label and an annotation on each Job that deletes such a file. The label has the value
+    /// "true", and the annotation holds the deleted KvSnapshot as JSON.</summary>
     private const string DeletedSnapshot = "kvoperator.io/deleted-snapshot";
 
     private const int JobTtlSeconds = 86_400;
@@ -22,13 +23,17 @@ public sealed class DeletionWithoutFinalizer(
     private static readonly TimeSpan Recheck = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan BetweenJobs = TimeSpan.FromMinutes(10);
 
-    /// <summary>Shorter than the Job's TTL, because only the Job records that the file is to be deleted.</summary>
+    /// <summary>The longest wait before a new Job tries again to delete a file that the bucket locks. The wait is
+    /// shorter than a Job's TTL, because only the Job records that the file is to be deleted.</summary>
     private static readonly TimeSpan WhileLocked = TimeSpan.FromHours(6);
 
     private readonly SnapshotPrerequisites _prerequisites = new(client);
     private readonly JobRunner _jobs = new(client, clock);
 
-    /// <returns>When to check the Job again; null if it is finished or is of another kind.</returns>
+    /// <summary>Reports the state of a Job that deletes a snapshot's file, and replaces the Job if it could not delete
+    /// the file. Also deletes any Job of the operator that a backup tool has restored.</summary>
+    /// <returns>When to check the Job again; null if the Job is finished or does not delete a snapshot's
+    /// file.</returns>
     public async Task<TimeSpan?> FollowAsync(V1Job job, CancellationToken cancellationToken)
     {
         if (job.DeletionTimestamp() is not null)
@@ -43,32 +48,34 @@ public sealed class DeletionWithoutFinalizer(
             return null;
         string location = SnapshotStorage.Of(snapshot).Location;
         string advice = $"To keep the file {location}, delete the Job {job.Name()}.";
-        JobResult answer = await _jobs.ReadAsync(job, cancellationToken);
-        if (answer.IsLocked)
+        JobResult result = await _jobs.ReadAsync(job, cancellationToken);
+        if (result.IsLocked)
         {
             events.Publish(snapshot, isWarning: false, "DeletionWaiting",
-                $"{SnapshotReport.Locked(snapshot, answer.LockedUntil)} {advice}");
-            DateTime? soonest = job.CreationTimestamp() + BetweenJobs;
-            DateTime? due = new[] { answer.LockedUntil, job.CreationTimestamp() + WhileLocked }.Min();
-            if (await RepeatAsync(snapshot, job, new[] { due, soonest }.Max(), cancellationToken) is { } wait)
+                $"{SnapshotReport.Locked(snapshot, result.LockedUntil)} {advice}");
+            DateTime? earliestRetry = job.CreationTimestamp() + BetweenJobs;
+            DateTime? latestRetry = job.CreationTimestamp() + WhileLocked;
+            DateTime? lockEndOrLatest = new[] { result.LockedUntil, latestRetry }.Min();
+            DateTime? retryAt = new[] { lockEndOrLatest, earliestRetry }.Max();
+            if (await RepeatAsync(snapshot, job, retryAt, cancellationToken) is { } wait)
                 return wait;
         }
-        else if (answer.HasSucceeded || JobConditions.IsComplete(job))
+        else if (result.HasSucceeded || JobConditions.IsComplete(job))
         {
             events.Publish(snapshot, isWarning: false, "SnapshotDeleted", $"The snapshot was deleted: {location}");
         }
-        else if (_jobs.FailureOf(job, answer) is { } failed)
+        else if (_jobs.FailureOf(job, result) is { } failed)
         {
             events.Publish(snapshot, isWarning: true, "DeletionFailed",
-                $"The snapshot could not be deleted: {answer.Problem ?? failed.Message}. " +
+                $"The snapshot could not be deleted: {result.Problem ?? failed.Message}. " +
                 $"The operator will retry. {advice}");
             if (await RepeatAsync(snapshot, job, job.CreationTimestamp() + BetweenJobs, cancellationToken) is { } wait)
                 return wait;
         }
         else
         {
-            await _jobs.RetryAsync(answer, cancellationToken);
-            if (answer.Problem is { } problem)
+            await _jobs.RetryAsync(result, cancellationToken);
+            if (result.Problem is { } problem)
             {
                 events.Publish(snapshot, isWarning: true, "DeletionBlocked",
                     $"The snapshot file cannot be deleted. {SnapshotReport.DescribeProblem(job, problem)}. {advice}");
@@ -81,16 +88,21 @@ public sealed class DeletionWithoutFinalizer(
         return null;
     }
 
-    /// <param name="reasonToKeep">Null if the deletion was aimed at this KvSnapshot itself.</param>
-    /// <returns>False while the Job that takes the snapshot may still write the file.</returns>
+    /// <summary>Starts the Job that deletes a deleted KvSnapshot's file, unless there is a reason to keep the
+    /// file.</summary>
+    /// <param name="reasonToKeep">The caller's reason to keep the file; null if the KvSnapshot was not deleted as a
+    /// side effect of another deletion.</param>
+    /// <returns>False if the caller must try again, because the Job that takes the snapshot may still write the
+    /// file.</returns>
     internal async Task<bool> StartAsync(
         V1KvSnapshot snapshot, string? reasonToKeep, CancellationToken cancellationToken)
     {
         V1KvCluster? cluster = await ClusterOfAsync(snapshot, cancellationToken);
-        reasonToKeep ??= DeletionWithFinalizer.FindOtherDeleter(snapshot, cluster) ??
-            SnapshotLineage.FindProblem(snapshot, new ClusterLayout(cluster ?? new V1KvCluster(), defaults)) ??
-            await FindSuccessorAsync(snapshot, cancellationToken) ??
-            await _prerequisites.FindReasonToKeepAsync(snapshot, cancellationToken);
+        reasonToKeep ??= DeletionWithFinalizer.FindOtherDeleter(snapshot, cluster);
+        reasonToKeep ??=
+            SnapshotLineage.FindProblem(snapshot, new ClusterLayout(cluster ?? new V1KvCluster(), defaults));
+        reasonToKeep ??= await FindSuccessorAsync(snapshot, cancellationToken);
+        reasonToKeep ??= await _prerequisites.FindReasonToKeepAsync(snapshot, cancellationToken);
         if (reasonToKeep is not null)
         {
             events.Publish(snapshot, isWarning: false, "SnapshotRetained",
@@ -103,12 +115,10 @@ public sealed class DeletionWithoutFinalizer(
             string taking = SnapshotNames.TakeJobOf(snapshot);
             var withPods = new V1DeleteOptions { PropagationPolicy = "Background" };
             await client.DeleteAsync<V1Job>(taking, snapshot.Namespace(), withPods, cancellationToken);
-            if (await client.ListAsync<V1Pod>(
-                snapshot.Namespace(), $"{ToolJob.Label}={taking}", cancellationToken) is
-                { Count: > 0 })
-            {
+            IList<V1Pod> remainingPods =
+                await client.ListAsync<V1Pod>(snapshot.Namespace(), $"{ToolJob.Label}={taking}", cancellationToken);
+            if (remainingPods.Count > 0)
                 return false;
-            }
         }
 
         await CreateJobAsync(snapshot, SnapshotNames.DeleteJobOf(snapshot), cancellationToken);
@@ -118,39 +128,55 @@ public sealed class DeletionWithoutFinalizer(
     /// <summary>Finds a Job that is still deleting an earlier file at this snapshot's location.</summary>
     internal async Task<V1Job?> FindJobAtAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken)
     {
-        var site = SnapshotStorage.Of(snapshot);
-        bool IsSame(SnapshotStorage other) => other.Access.IsSameStore(site.Access) && other.Url == site.Url;
+        var storage = SnapshotStorage.Of(snapshot);
+        bool IsSame(SnapshotStorage other) => other.Access.IsSameStore(storage.Access) && other.Url == storage.Url;
         IList<V1Job> jobs =
             await client.ListAsync<V1Job>(snapshot.Namespace(), $"{DeletedSnapshot}=true", cancellationToken);
         return jobs.FirstOrDefault(job => SnapshotOf(job) is { } old && IsSame(SnapshotStorage.Of(old)));
     }
 
-    /// <returns>The time until the next Job is due; null once it exists.</returns>
+    /// <summary>Creates the next Job that tries to delete the file, unless that Job is not due yet.</summary>
+    /// <returns>The time until the next Job is due; null if the caller may now delete the previous Job.</returns>
     private async Task<TimeSpan?> RepeatAsync(
         V1KvSnapshot snapshot, V1Job job, DateTime? due, CancellationToken cancellationToken)
     {
         if (due - clock.GetUtcNow().UtcDateTime is { Ticks: > 0 } wait)
             return wait;
 
-        // The names alternate, so that the next Job exists before this one is deleted.
+        // Successive Jobs alternate between two names, so that the next Job can be created before the previous Job is
+        // deleted.
         string first = SnapshotNames.DeleteJobOf(snapshot);
         await CreateJobAsync(snapshot, job.Name() == first ? $"{first}-2" : first, cancellationToken);
         return null;
     }
 
-    /// <summary>A restored Job has lost its owner, or is in another namespace than it was made for. It would repeat
-    /// its work on a file that may now be needed.</summary>
-    private static bool IsRestored(V1Job job) => job.GetAnnotation(DeletedSnapshot) is { } json
-        ? KubernetesJson.Deserialize<V1KvSnapshot>(json).Namespace() is { } origin && origin != job.Namespace()
-        : job.GetLabel(ToolJob.Label) == job.Name() && job.OwnerReferences() is null or [];
+    /// <summary>Whether a backup tool has restored this Job of the operator. Such a Job has lost its owner, or is in a
+    /// namespace other than the one that it was made for. It must not run, because it would repeat its work on a file
+    /// that may now be needed.</summary>
+    private static bool IsRestored(V1Job job)
+    {
+        if (job.GetAnnotation(DeletedSnapshot) is { } json)
+        {
+            string? origin = KubernetesJson.Deserialize<V1KvSnapshot>(json).Namespace();
+            return origin is not null && origin != job.Namespace();
+        }
 
-    /// <summary>A forced replace deletes a KvSnapshot and creates it again with the same record.</summary>
-    private async Task<string?> FindSuccessorAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken) =>
-        await client.GetAsync<V1KvSnapshot>(
-            snapshot.Name(), snapshot.Namespace(), cancellationToken) is { } successor &&
-        SnapshotRecord.Read(successor)?.Status.Owner == (snapshot.Status.Owner ?? snapshot.Uid())
-            ? "the KvSnapshot was created again"
-            : null;
+        bool isJobOfOperator = job.GetLabel(ToolJob.Label) == job.Name();
+        return isJobOfOperator && job.OwnerReferences() is null or [];
+    }
+
+    /// <summary>Checks whether a new KvSnapshot of the same name uses the deleted KvSnapshot's file. A forced replace
+    /// causes that, because it deletes the object and creates it again with the same annotations.</summary>
+    /// <returns>The reason to keep the file; null if there is no such KvSnapshot.</returns>
+    private async Task<string?> FindSuccessorAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken)
+    {
+        V1KvSnapshot? successor =
+            await client.GetAsync<V1KvSnapshot>(snapshot.Name(), snapshot.Namespace(), cancellationToken);
+        if (successor is null)
+            return null;
+        bool usesSameFile = SnapshotRecord.Read(successor)?.Status.Owner == (snapshot.Status.Owner ?? snapshot.Uid());
+        return usesSameFile ? "the KvSnapshot was created again" : null;
+    }
 
     private async Task CreateJobAsync(V1KvSnapshot snapshot, string name, CancellationToken cancellationToken)
     {
@@ -184,7 +210,9 @@ public sealed class DeletionWithoutFinalizer(
         if (job.GetAnnotation(DeletedSnapshot) is not { } json)
             return null;
         var snapshot = KubernetesJson.Deserialize<V1KvSnapshot>(json);
-        snapshot.Metadata.NamespaceProperty = job.Namespace(); // An annotation must not reach into other namespaces.
+
+        // The Job's namespace replaces the stored one, so that a forged annotation cannot reach into other namespaces.
+        snapshot.Metadata.NamespaceProperty = job.Namespace();
         return snapshot;
     }
 }

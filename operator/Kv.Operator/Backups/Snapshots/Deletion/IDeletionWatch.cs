@@ -2,12 +2,13 @@ using k8s.Models;
 
 namespace Kv.Operator.Backups.Snapshots.Deletion;
 
-/// <summary>The cleanup after objects that were deleted without a finalizer.</summary>
+/// <summary>Cleans up after objects that were deleted without a finalizer.</summary>
 public interface IDeletionWatch
 {
     DeletionWithoutFinalizer Snapshots { get; }
 
-    /// <summary>Whether the operator lacks the permissions to verify a deletion afterwards.</summary>
+    /// <summary>Whether objects in this namespace need finalizers, because the operator lacks the permissions to find
+    /// out afterwards why an object was deleted.</summary>
     Task<bool> NeedsFinalizersAsync(string @namespace, CancellationToken cancellationToken);
 
     /// <summary>Whether the cleanup after an earlier object of the same kind and name is unfinished.</summary>

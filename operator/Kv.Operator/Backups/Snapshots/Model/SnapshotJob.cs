@@ -25,18 +25,20 @@ public static class SnapshotJob
 
     private const int RetryMax = 3;
 
-    /// <summary>If the Job expires before its result is read, it is recreated and finds the existing snapshot.
-    /// </summary>
+    /// <summary>How long Kubernetes keeps a finished Job that took, copied or checked a snapshot. If the Job expires
+    /// before the operator has read its result, the operator creates it again, and it finds the existing
+    /// file.</summary>
     private const int TakenTtlSeconds = 86_400;
 
-    /// <summary>A failed delete Job is recreated after it expires, so this is also the retry delay.</summary>
+    /// <summary>How long Kubernetes keeps a finished Job that deletes a snapshot. The operator creates a failed Job
+    /// again once it has expired, so this time is also the retry delay.</summary>
     private const int DeletedTtlSeconds = 300;
 
     public static V1Job Take(V1KvSnapshot snapshot, ClusterLayout layout)
     {
-        var site = SnapshotStorage.Of(snapshot);
+        var storage = SnapshotStorage.Of(snapshot);
         string members = string.Join(',', ReadyMembers(layout.Cluster).Select(layout.ClientUrlOf));
-        V1Job job = Make(snapshot, layout, site, SnapshotNames.TakeJobOf(snapshot));
+        V1Job job = BuildJob(snapshot, layout, storage, SnapshotNames.TakeJobOf(snapshot));
         AllowForData(job, snapshot, layout);
         job.Spec.TtlSecondsAfterFinished = TakenTtlSeconds;
         V1Container container = job.Spec.Template.Spec!.Containers![0];
@@ -44,10 +46,10 @@ public static class SnapshotJob
         [
             "snapshot", "take",
             $"--endpoints={members}",
-            $"--to={site.Url}",
+            $"--to={storage.Url}",
             $"--cluster-id={layout.Cluster.Status?.ClusterId}",
             $"--scratch={ScratchFolder}",
-            .. Told(snapshot, site),
+            .. SharedFlags(snapshot, storage),
             .. EncodingFlags(snapshot.Spec.Destination),
         ];
         AcceptUnconfirmed(job);
@@ -55,7 +57,8 @@ public static class SnapshotJob
         return job;
     }
 
-    /// <summary>Gives a pod's command the certificate and the user with which it reaches the members.</summary>
+    /// <summary>Adds the client certificate and the user's login that a pod's first container needs to call the
+    /// cluster's members.</summary>
     internal static void AddLogin(V1PodSpec pod, ClusterLayout layout)
     {
         V1Container container = pod.Containers![0];
@@ -80,17 +83,19 @@ public static class SnapshotJob
         });
     }
 
-    /// <summary>The Job that takes the place of <see cref="Take"/> for a copy.</summary>
+    /// <summary>Builds the Job that copies another KvSnapshot's file. A KvSnapshot with <c>spec.copyOf</c> gets this
+    /// Job instead of the one from <see cref="Take"/>.</summary>
     public static V1Job Copy(V1KvSnapshot copy, V1KvSnapshot original, ClusterLayout layout)
     {
-        (SnapshotStorage site, SnapshotStorage source) = (SnapshotStorage.Of(copy), SnapshotStorage.Of(original));
-        V1Job job = Make(copy, layout, site, SnapshotNames.TakeJobOf(copy));
+        (SnapshotStorage storage, SnapshotStorage source) = (SnapshotStorage.Of(copy), SnapshotStorage.Of(original));
+        V1Job job = BuildJob(copy, layout, storage, SnapshotNames.TakeJobOf(copy));
         AllowForData(job, copy, layout);
         job.Spec.TtlSecondsAfterFinished = TakenTtlSeconds;
         source.AddTo(job.Spec.Template, SourceFolder, "FROM_");
         job.Spec.Template.Spec!.Containers![0].Args =
         [
-            "snapshot", "copy", $"--from={source.UrlAt(SourceFolder)}", $"--to={site.Url}", .. Told(copy, site),
+            "snapshot", "copy", $"--from={source.UrlAt(SourceFolder)}", $"--to={storage.Url}",
+            .. SharedFlags(copy, storage),
             .. source.Access.Flags("from-"),
         ];
         return job;
@@ -98,45 +103,49 @@ public static class SnapshotJob
 
     public static V1Job Delete(V1KvSnapshot snapshot, ClusterLayout layout)
     {
-        var site = SnapshotStorage.Of(snapshot);
-        V1Job job = Make(snapshot, layout, site, SnapshotNames.DeleteJobOf(snapshot));
+        var storage = SnapshotStorage.Of(snapshot);
+        V1Job job = BuildJob(snapshot, layout, storage, SnapshotNames.DeleteJobOf(snapshot));
         JobDeadline.Set(job, JobDeadline.ShortStartMax, runMax: DefaultDeadline);
         job.Spec.TtlSecondsAfterFinished = DeletedTtlSeconds;
         V1Container container = job.Spec.Template.Spec!.Containers![0];
-        container.Args = ["snapshot", "delete", $"--at={site.Url}", .. Told(snapshot, site)];
+        container.Args = ["snapshot", "delete", $"--at={storage.Url}", .. SharedFlags(snapshot, storage)];
         container.Env!.Add(new V1EnvVar { Name = "KV_SNAPSHOT_LOCK_IS_RESULT", Value = "true" });
         return job;
     }
 
-    /// <summary>Verifies an existing file.</summary>
+    /// <summary>Builds the Job that verifies a snapshot's existing file.</summary>
     public static V1Job Check(V1KvSnapshot snapshot, ClusterLayout layout)
     {
-        var site = SnapshotStorage.Of(snapshot);
-        V1Job job = Make(snapshot, layout, site, SnapshotNames.CheckJobOf(snapshot));
+        var storage = SnapshotStorage.Of(snapshot);
+        V1Job job = BuildJob(snapshot, layout, storage, SnapshotNames.CheckJobOf(snapshot));
         AllowForData(job, snapshot, layout);
         job.Spec.TtlSecondsAfterFinished = TakenTtlSeconds;
         V1Container container = job.Spec.Template.Spec.Containers[0];
         if (JobImages.HasVerifyCommand(container.Image))
         {
-            container.Args = ["snapshot", "verify", $"--at={site.Url}", .. Told(snapshot, site)];
+            container.Args = ["snapshot", "verify", $"--at={storage.Url}", .. SharedFlags(snapshot, storage)];
             return job;
         }
 
-        container.Args = [.. JobPhrases.VerifyCommand(site.Url), $"--scratch={ScratchFolder}", .. Told(snapshot, site)];
+        container.Args =
+            [.. JobPhrases.VerifyCommand(storage.Url), $"--scratch={ScratchFolder}", .. SharedFlags(snapshot, storage)];
         AcceptUnconfirmed(job);
         return job;
     }
 
-    /// <summary>The members that can provide a snapshot. The Job picks the best one.</summary>
+    /// <summary>Returns the names of the members that can provide a snapshot, which are those that the status shows as
+    /// the leader or a voter. The snapshot's Job picks the best of them.</summary>
     public static IReadOnlyList<string> ReadyMembers(V1KvCluster cluster) =>
         [.. (cluster.Status?.Members ?? []).Where(member => member.Role is "Leader" or "Voter")
             .Select(member => member.Name)];
 
-    /// <summary>How long a snapshot may wait for its prerequisites, and then for its pod.</summary>
+    /// <summary>How long a snapshot may wait for its prerequisites. The same limit then applies to the wait for its
+    /// Job's pod.</summary>
     public static TimeSpan DeadlineOf(V1KvSnapshot snapshot) =>
         DurationText.Parse(snapshot.Spec.Deadline) ?? DefaultDeadline;
 
-    /// <summary>The Secret with the Job's client certificate; null without TLS.</summary>
+    /// <summary>Returns the name of the Secret with a Job's client certificate, or null if clients use no
+    /// TLS.</summary>
     public static string? TlsSecretOf(ClusterLayout layout) => layout.Tls?.Client switch
     {
         _ when !layout.TlsState.Client.UsesTls => null,
@@ -148,7 +157,8 @@ public static class SnapshotJob
         _ => layout.UserTlsSecret,
     };
 
-    /// <summary>Gives a Job that reads a whole snapshot the time for that, and keeps its node meanwhile.</summary>
+    /// <summary>Gives a Job that reads a whole snapshot a deadline that is long enough, and asks autoscalers not to
+    /// remove the Job's node while it runs.</summary>
     private static void AllowForData(V1Job job, V1KvSnapshot snapshot, ClusterLayout layout)
     {
         ToolJob.KeepNode(job);
@@ -158,16 +168,21 @@ public static class SnapshotJob
             JobDeadline.SetForData(job, layout.Cluster, DefaultDeadline);
     }
 
-    // Otherwise the command keeps such a file but fails, because earlier operators take each result as verified.
+    /// <summary>Makes the Job succeed if its snapshot is complete but no member has confirmed the hash. Without this
+    /// variable, kv-node keeps such a file but exits with an error, because earlier operators treat every successful
+    /// Job as verified.</summary>
     private static void AcceptUnconfirmed(V1Job job) => job.Spec.Template.Spec.Containers[0].Env.Add(
         new V1EnvVar { Name = "KV_SNAPSHOT_UNCONFIRMED_IS_RESULT", Value = "true" });
 
-    private static string[] Told(V1KvSnapshot snapshot, SnapshotStorage site) =>
+    private static string[] SharedFlags(V1KvSnapshot snapshot, SnapshotStorage storage) =>
     [
-        $"--owner={snapshot.Status?.Owner ?? snapshot.Uid()}", $"--message-file={MessageFile}", .. site.Access.Flags(),
+        $"--owner={snapshot.Status?.Owner ?? snapshot.Uid()}",
+        $"--message-file={MessageFile}",
+        .. storage.Access.Flags(),
     ];
 
-    // An earlier image rejects these flags, so it cannot write a plain file by mistake.
+    /// <summary>Returns the flags that compress and encrypt a backup. An image that predates these features rejects the
+    /// flags, so it cannot write an unencrypted file by mistake.</summary>
     internal static IEnumerable<string> EncodingFlags(SnapshotDestination destination)
     {
         if (destination.Compression == SnapshotCompression.Zstd)
@@ -176,13 +191,14 @@ public static class SnapshotJob
             yield return $"--recipient={string.Join(',', encryption.Recipients)}";
     }
 
-    private static V1Job Make(V1KvSnapshot snapshot, ClusterLayout layout, SnapshotStorage site, string name)
+    private static V1Job BuildJob(V1KvSnapshot snapshot, ClusterLayout layout, SnapshotStorage storage, string name)
     {
         V1Job job = ToolJob.Build(layout, snapshot, name, snapshot.Spec.ServiceAccountName);
 
-        // The retries cover evictions. With a failure policy, Kubernetes would not replace a pod on a dead node.
+        // The Job's retries also cover evicted pods. The Job has no pod failure policy, because with such a policy
+        // Kubernetes would not replace a pod on a dead node.
         (job.Spec.BackoffLimit, job.Spec.PodFailurePolicy) = (RetryMax, null);
-        site.AddTo(job.Spec.Template);
+        storage.AddTo(job.Spec.Template);
         return job;
     }
 }

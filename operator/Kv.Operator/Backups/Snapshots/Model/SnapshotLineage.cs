@@ -5,8 +5,8 @@ using Kv.Operator.Clusters.Configuration;
 
 namespace Kv.Operator.Backups.Snapshots.Model;
 
-/// <summary>Decides which cluster a snapshot was taken of. A cluster is identified by its ID, name and namespace. Its
-/// UID is only a hint, because backup tools change it.</summary>
+/// <summary>Decides which cluster a snapshot was taken of. A cluster is identified by its cluster ID, name and
+/// namespace. The KvCluster's UID is only a hint, because it changes when a backup tool restores the object.</summary>
 internal static class SnapshotLineage
 {
     public static bool IsOf(V1KvSnapshot snapshot, ClusterLayout layout)
@@ -14,27 +14,35 @@ internal static class SnapshotLineage
         V1KvCluster cluster = layout.Cluster;
         if (snapshot.Spec.Cluster != cluster.Name() || OtherNamespaceOf(snapshot) is not null)
             return false;
-        if (snapshot.GetAnnotation(SnapshotNames.ImportedInto) is { } heir && heir == cluster.Status?.ClusterId)
+        string? clusterId = cluster.Status?.ClusterId;
+        if (clusterId is not null && snapshot.GetAnnotation(SnapshotNames.ImportedInto) == clusterId)
             return true;
         string? uid = snapshot.GetAnnotation(Names.ClusterUid);
-        bool isSameObject = uid is not null
-            ? uid == cluster.Uid()
-            : snapshot.Status?.Restored != true && snapshot.Status?.StartedAt >= cluster.CreationTimestamp();
+        bool isSameObject = uid is null ? HasStartedAfterCreationOf(snapshot, cluster) : uid == cluster.Uid();
 
-        // A recovery from a snapshot or from copied volumes changes the ID, but continues the cluster's history.
-        if (snapshot.Status?.ClusterId is { } taken && cluster.Status?.ClusterId is { } id)
-            return taken == id || (isSameObject && cluster.Status is not { LastRecovery: null, CopiedAt: null });
-        return isSameObject || (uid is not null && WasFormedBy(layout, uid));
+        string? idInSnapshot = snapshot.Status?.ClusterId;
+        if (idInSnapshot is null || clusterId is null)
+        {
+            // Without both cluster IDs, only the KvCluster's UID can link the snapshot to the cluster.
+            return isSameObject || (uid is not null && WasFormedBy(layout, uid));
+        }
+
+        // A recovery from a snapshot or from copied volumes gives the cluster a new ID, but continues its history, so
+        // the snapshots with its earlier ID still belong to it.
+        bool mayHaveNewId = cluster.Status is not { LastRecovery: null, CopiedAt: null };
+        return idInSnapshot == clusterId || (isSameObject && mayHaveNewId);
     }
 
-    /// <summary>The namespace that the KvSnapshot was copied from; null if it is not a copy.</summary>
+    /// <summary>Returns the namespace in which the snapshot was taken, if the KvSnapshot object was copied from there
+    /// into another namespace. Otherwise the result is null.</summary>
     public static string? OtherNamespaceOf(V1KvSnapshot snapshot) =>
         SnapshotRecord.Read(snapshot)?.Namespace is { } origin && origin != snapshot.Namespace() ? origin : null;
 
-    /// <summary>Finds a reason not to delete a KvSnapshot's file. A restored KvSnapshot may be a copy whose original
-    /// still needs the file. A matching cluster ID counts only if members are ready, because a copied cluster can show
-    /// the original's ID until it gets its own, but never serves with that ID.</summary>
-    /// <returns>Null if the file is certainly this KvSnapshot's to delete.</returns>
+    /// <summary>Finds a reason not to delete a KvSnapshot's file. A restored KvSnapshot may be a duplicate of another
+    /// object that still needs the same file. A matching cluster ID rules that out only if the cluster has ready
+    /// members, because a copied cluster can show the original's ID until it gets its own, but never serves with the
+    /// original's ID.</summary>
+    /// <returns>The reason, as a clause; null if the file certainly belongs to this KvSnapshot.</returns>
     public static string? FindProblem(V1KvSnapshot snapshot, ClusterLayout layout)
     {
         if (OtherNamespaceOf(snapshot) is { } origin)
@@ -48,8 +56,14 @@ internal static class SnapshotLineage
             : "the KvSnapshot was restored, and is not known to be of a cluster that runs in this namespace";
     }
 
-    /// <summary>Whether the cluster was formed by the KvCluster with this UID.</summary>
+    /// <summary>Whether the cluster's ID shows that the cluster was formed by the KvCluster object with this
+    /// UID.</summary>
     public static bool WasFormedBy(ClusterLayout layout, string uid) =>
         ulong.TryParse(layout.Cluster.Status?.ClusterId, NumberStyles.HexNumber, null, out ulong id) &&
         ClusterIds.WasFormedBy(id, layout, uid);
+
+    /// <summary>Whether the snapshot started after the KvCluster object was created. The start time of a restored
+    /// KvSnapshot does not count, because it comes from an annotation.</summary>
+    private static bool HasStartedAfterCreationOf(V1KvSnapshot snapshot, V1KvCluster cluster) =>
+        snapshot.Status?.Restored != true && snapshot.Status?.StartedAt >= cluster.CreationTimestamp();
 }

@@ -4,35 +4,42 @@ using Kv.Operator.Resources;
 
 namespace Kv.Operator.Backups.Snapshots.Model;
 
-/// <summary>Label, annotation and Job names for snapshots. Existing objects are looked up by them, so they must never
-/// change.</summary>
+/// <summary>The names of the labels, annotations and Jobs of snapshots. These names must never change, because the
+/// operator finds existing objects by them.</summary>
 public static class SnapshotNames
 {
-    /// <summary>Blocks the deletion of a KvSnapshot until its file has been deleted.</summary>
+    /// <summary>The finalizer that blocks the deletion of a KvSnapshot until its file has been deleted.</summary>
     public const string Finalizer = "kvoperator.io/snapshot";
 
-    /// <summary>On a KvSnapshot: the cluster whose schedule created it.</summary>
+    /// <summary>A label of a scheduled KvSnapshot. Its value is the name of the cluster that has the
+    /// schedule.</summary>
     public const string ScheduleLabel = "kvoperator.io/snapshot-schedule";
 
-    /// <summary>On a KvSnapshot: its scheduled time.</summary>
+    /// <summary>An annotation of a KvSnapshot, with the time for which the snapshot was scheduled.</summary>
     public const string ScheduledAt = "kvoperator.io/scheduled-at";
 
-    /// <summary>On the copy of a scheduled KvSnapshot: the name of the cluster.</summary>
+    /// <summary>A label of a KvSnapshot that copies a scheduled snapshot to a second destination. Its value is the name
+    /// of the cluster.</summary>
     public const string CopyLabel = "kvoperator.io/snapshot-copy";
 
-    /// <summary>On an imported KvSnapshot: the ID of the cluster whose retention covers it.</summary>
+    /// <summary>An annotation of a KvSnapshot that the operator created for a file that it found in a destination. Its
+    /// value is the ID of the cluster whose retention now applies to the file.</summary>
     public const string ImportedInto = "kvoperator.io/imported-into";
 
-    /// <summary>On a pre-upgrade KvSnapshot: the name of the cluster.</summary>
+    /// <summary>A label of a KvSnapshot that is taken before an upgrade. Its value is the name of the
+    /// cluster.</summary>
     public const string UpgradeLabel = "kvoperator.io/snapshot-before-upgrade";
 
-    /// <summary>On a pre-upgrade KvSnapshot: the request time, as recorded in the cluster's status.</summary>
+    /// <summary>An annotation of a KvSnapshot that is taken before an upgrade or hibernation. Its value is the time at
+    /// which the operator requested the snapshot, as recorded in the cluster's status.</summary>
     public const string AskedAt = "kvoperator.io/asked-at";
 
-    /// <summary>On a KvSnapshot that has started: its <see cref="SnapshotRecord"/>.</summary>
+    /// <summary>The annotation in which a started KvSnapshot keeps a copy of its status
+    /// (<see cref="SnapshotRecord"/>).</summary>
     public const string Record = "kvoperator.io/snapshot-record";
 
-    /// <summary>On a KvSnapshot: <c>true</c> verifies the file at its location instead of taking a snapshot.</summary>
+    /// <summary>An annotation that users set on a KvSnapshot. With the value <c>true</c>, the operator verifies the
+    /// file that already exists at the snapshot's location, instead of taking a new snapshot.</summary>
     public const string UseExistingFile = "kvoperator.io/use-existing-file";
 
     private const int NameMax = 40;
@@ -41,12 +48,13 @@ public static class SnapshotNames
 
     public static string DeleteJobOf(V1KvSnapshot snapshot) => JobOf(snapshot, "delete");
 
-    /// <summary>The Job that learns the owner of an existing file, or else the one that verifies the file.</summary>
+    /// <summary>Returns the name of the next Job that checks an existing file. The "find" Job runs while the file's
+    /// owner is unknown, and the "verify" Job afterwards.</summary>
     public static string CheckJobOf(V1KvSnapshot snapshot) =>
         JobOf(snapshot, snapshot.Status?.Owner is null ? "find" : "verify");
 
-    /// <summary>Includes a hash of the UID, so that a KvSnapshot recreated under the same name gets different Jobs.
-    /// </summary>
+    /// <summary>Builds a Job's name. The name includes a hash of the owner's UID, so that an object that is created
+    /// again under the same name gets different Jobs.</summary>
     internal static string JobOf(k8s.IKubernetesObject<V1ObjectMeta> owner, string what)
     {
         string name = owner.Name().Replace('.', '-');

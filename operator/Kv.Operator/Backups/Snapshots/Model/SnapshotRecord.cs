@@ -6,13 +6,14 @@ using Kv.Operator.Resources.Jobs;
 
 namespace Kv.Operator.Backups.Snapshots.Model;
 
-/// <summary>A copy of a snapshot's status in an annotation. Backup tools keep annotations, but drop the status and the
-/// UID. Users can write annotations too, so a record counts only for the KvSnapshot and the file that it describes.
-/// </summary>
-/// <param name="Uid">The KvSnapshot that the record was written on.</param>
-/// <param name="Namespace">The namespace in which the snapshot was taken. Copies keep it.</param>
+/// <summary>A copy of a KvSnapshot's status, stored in an annotation because backup tools keep annotations but drop the
+/// status and the UID. Users can write annotations too, so a record counts only for the KvSnapshot and the file that it
+/// describes.</summary>
+/// <param name="Uid">The UID of the KvSnapshot that the record was written on.</param>
+/// <param name="Namespace">The namespace in which the snapshot was taken. This value stays the same when the KvSnapshot
+/// is copied into another namespace.</param>
 /// <param name="Subject">The KvSnapshot's name, cluster and destination.</param>
-/// <param name="Reason">Why the snapshot failed; null if it did not.</param>
+/// <param name="Reason">Why the snapshot failed; null if it did not fail.</param>
 internal sealed record SnapshotRecord(
     string Uid, string Namespace, string Subject, string? Reason, KvSnapshotStatus Status)
 {
@@ -32,7 +33,9 @@ internal sealed record SnapshotRecord(
         }
     }
 
-    /// <returns>The annotation's new value; null if it is up to date or the snapshot has not started.</returns>
+    /// <summary>Serializes the record that a KvSnapshot's annotation should hold for its present status.</summary>
+    /// <returns>The annotation's new value; null if the annotation is up to date or the snapshot has not
+    /// started.</returns>
     public static string? UpdateOf(V1KvSnapshot snapshot)
     {
         bool isOver = SnapshotReport.IsOver(snapshot);
@@ -53,25 +56,47 @@ internal sealed record SnapshotRecord(
         return json == snapshot.GetAnnotation(SnapshotNames.Record) ? null : json;
     }
 
-    /// <summary>Whether the status must be rebuilt, or the user asks for that.</summary>
-    public static bool AwaitsAdoption(V1KvSnapshot snapshot) =>
-        RecordToRestore(snapshot) is not null || (snapshot.Status?.Restored != true &&
-            snapshot.Status?.Phase is null or SnapshotReport.Pending or SnapshotReport.Failed &&
-            snapshot.GetAnnotation(SnapshotNames.UseExistingFile) == "true");
+    /// <summary>Whether a KvSnapshot's status must be rebuilt from its record or from an existing file. That is the
+    /// case after a backup tool has restored the object, and when the user asks to use an existing file.</summary>
+    public static bool AwaitsAdoption(V1KvSnapshot snapshot)
+    {
+        if (RecordToRestore(snapshot) is not null)
+            return true;
+        if (snapshot.Status?.Restored == true)
+            return false;
+        bool isNeitherRunningNorDone =
+            snapshot.Status?.Phase is null or SnapshotReport.Pending or SnapshotReport.Failed;
+        return isNeitherRunningNorDone && snapshot.GetAnnotation(SnapshotNames.UseExistingFile) == "true";
+    }
 
-    public static SnapshotRecord? RecordToRestore(V1KvSnapshot snapshot) =>
-        Read(snapshot) is { } record &&
-        (snapshot.Status?.Phase is null || (record.Uid != snapshot.Uid() && snapshot.Status.Restored != true))
-            ? record
-            : null;
+    /// <summary>Returns the record from which a restored KvSnapshot's status must be rebuilt.</summary>
+    /// <returns>Null if the KvSnapshot has no valid record, or if its status needs no rebuilding.</returns>
+    public static SnapshotRecord? RecordToRestore(V1KvSnapshot snapshot)
+    {
+        if (Read(snapshot) is not { } record)
+            return null;
+        if (snapshot.Status?.Phase is null)
+            return record;
+        bool hasStatusOfOtherObject = record.Uid != snapshot.Uid() && snapshot.Status.Restored != true;
+        return hasStatusOfOtherObject ? record : null;
+    }
 
     private static string SubjectOf(V1KvSnapshot snapshot) =>
         $"{snapshot.Spec.Cluster}/{snapshot.Name()} in {AllowedDestinations.Describe(snapshot.Spec.Destination)}";
 
-    // These values become container arguments, in which Kubernetes would expand $(NAME) from a Secret.
-    private bool Describes(V1KvSnapshot snapshot) =>
-        Subject == SubjectOf(snapshot) && Status is not null && Namespace is not null &&
-        new[] { Namespace, Reason, Status.Owner, Status.Sha256, Status.ClusterId }.Concat(Status.Recipients ?? [])
-            .All(each => each is null || SafeWord.IsValid(each)) &&
-        (Status.Location is null || SnapshotStorage.CanBeAt(snapshot, Namespace, Status.Location));
+    /// <summary>Whether this record is complete, describes the given KvSnapshot, and holds only safe values.</summary>
+    private bool Describes(V1KvSnapshot snapshot)
+    {
+        if (Subject != SubjectOf(snapshot))
+            return false;
+        if (Status is null || Namespace is null)
+            return false;
+
+        // The record's values become container arguments, in which Kubernetes would expand $(NAME) from a Secret. A
+        // forged record must not be able to reveal a Secret in that way.
+        string?[] values = [Namespace, Reason, Status.Owner, Status.Sha256, Status.ClusterId];
+        if (!values.Concat(Status.Recipients ?? []).All(each => each is null || SafeWord.IsValid(each)))
+            return false;
+        return Status.Location is null || SnapshotStorage.CanBeAt(snapshot, Namespace, Status.Location);
+    }
 }

@@ -6,7 +6,7 @@ using Kv.Operator.Clusters.Status;
 
 namespace Kv.Operator.Backups.Snapshots.Model;
 
-/// <summary>Builds and interprets a snapshot's status. Phases and reasons are documented in the README; users alert on
+/// <summary>Builds and interprets a KvSnapshot's status. The phases and reasons are documented, and users alert on
 /// them.</summary>
 public static class SnapshotReport
 {
@@ -16,7 +16,8 @@ public static class SnapshotReport
     public const string Done = "Done";
     public const string Failed = "Failed";
 
-    /// <summary>The reason of a snapshot that is done, but not verified.</summary>
+    /// <summary>The condition reason of a snapshot that is stored completely, but whose hash no member has
+    /// confirmed.</summary>
     public const string Unconfirmed = "Unconfirmed";
 
     public const string UnconfirmedMessage =
@@ -27,7 +28,8 @@ public static class SnapshotReport
     public static string DescribeProblem(V1Job job, string problem) =>
         $"The Job {job.Name()} has not succeeded yet: {problem}";
 
-    /// <summary>The message of the event DeletionWaiting.</summary>
+    /// <summary>Builds the message of the event DeletionWaiting, which says that the bucket still locks the
+    /// file.</summary>
     public static string Locked(V1KvSnapshot snapshot, DateTime? until) =>
         $"The bucket locks the file {SnapshotStorage.Of(snapshot).Location}" +
         $"{(until is null ? "" : $" until {until:u}")}. It will be deleted when the lock ends.";
@@ -43,16 +45,20 @@ public static class SnapshotReport
 
     public static bool IsWhole(V1KvSnapshot snapshot) => IsGood(snapshot) || IsUnconfirmed(snapshot);
 
-    /// <summary>Whether a Job has verified the file for this very object. A restored status may be outdated or made
-    /// up.</summary>
+    /// <summary>Whether a Job of this KvSnapshot object has verified the file. A status that was restored from a backup
+    /// is not enough, because it may be outdated or forged.</summary>
     public static bool IsProven(V1KvSnapshot snapshot) =>
         IsGood(snapshot) && snapshot.Status is { Restored: not true } or { Reverified: true };
 
-    /// <summary>Whether the snapshot has not started and its destination, which is immutable, differs from the desired
-    /// one.</summary>
-    public static bool HasOutdatedDestination(V1KvSnapshot snapshot, SnapshotDestination destination) =>
-        snapshot.Status is not ({ StartedAt: not null } or { Restored: true }) && !IsOver(snapshot) &&
-        KubernetesJson.Serialize(snapshot.Spec.Destination) != KubernetesJson.Serialize(destination);
+    /// <summary>Whether a KvSnapshot has not started yet and names a destination other than the desired one. A
+    /// KvSnapshot's destination is immutable, so only a new KvSnapshot can correct it.</summary>
+    public static bool HasOutdatedDestination(V1KvSnapshot snapshot, SnapshotDestination destination)
+    {
+        bool hasStarted = snapshot.Status is { StartedAt: not null } or { Restored: true };
+        if (hasStarted || IsOver(snapshot))
+            return false;
+        return KubernetesJson.Serialize(snapshot.Spec.Destination) != KubernetesJson.Serialize(destination);
+    }
 
     public static KvSnapshotStatus Make(
         V1KvSnapshot snapshot, string phase, string reason, string message, DateTimeOffset now)
@@ -63,27 +69,29 @@ public static class SnapshotReport
         status.JobProblem = null;
         status.ObservedGeneration = snapshot.Generation();
 
-        // A snapshot can fail without starting, and then has no file. An old file must not look recent.
+        // A snapshot that fails without starting gets no start time, because it has no file. A restored snapshot never
+        // gets the present time, because its old file would then look recent.
         bool isRestored = status.Restored == true;
         if (phase is not (Pending or Failed) && !isRestored)
             status.StartedAt ??= now.UtcDateTime;
         if (phase is Done or Failed)
             status.CompletedAt ??= isRestored ? status.StartedAt : now.UtcDateTime;
 
-        V1Condition Say(string type, string value) => StatusWriter.Condition(
+        V1Condition MakeCondition(string type, string value) => StatusWriter.Condition(
             status.Conditions, type, new Assessment(value, reason, message), now.UtcDateTime, snapshot.Generation());
 
-        // Without Stalled, Helm and Flux would wait for a failed snapshot until their timeout.
+        // Without the condition Stalled, Helm and Flux would wait for a failed snapshot until their timeout.
         bool isStalled = phase == Failed || reason == Unconfirmed;
-        V1Condition ready = Say("Ready", phase == Done && !isStalled ? "True" : "False");
+        V1Condition ready = MakeCondition("Ready", phase == Done && !isStalled ? "True" : "False");
         status.Conditions = ConditionList.Replace(
             status.Conditions,
             each => each.Type is "Ready" or "Stalled",
-            isStalled ? [ready, Say("Stalled", "True")] : [ready]);
+            isStalled ? [ready, MakeCondition("Stalled", "True")] : [ready]);
         return status;
     }
 
-    /// <summary>When the snapshot started waiting; null before its first reconcile.</summary>
+    /// <summary>Returns when the KvSnapshot's Ready condition last changed its status, which for a pending snapshot is
+    /// when it began to wait. The result is null before the first reconcile.</summary>
     public static DateTime? SinceOf(V1KvSnapshot snapshot) => ReadyOf(snapshot)?.LastTransitionTime;
 
     public static string? ReasonOf(V1KvSnapshot snapshot) => ReadyOf(snapshot)?.Reason;
@@ -91,11 +99,17 @@ public static class SnapshotReport
     public static bool AreEqual(KvSnapshotStatus? left, KvSnapshotStatus right) =>
         left is not null && KubernetesJson.Serialize(left) == KubernetesJson.Serialize(right);
 
-    /// <summary>The snapshot's completion time, or else its creation time. That says nothing about the age of a
-    /// restored snapshot, except that its file is older.</summary>
-    public static DateTime TimeOf(V1KvSnapshot snapshot) => snapshot.Status?.Restored == true
-        ? new[] { snapshot.Status.CompletedAt ?? DateTime.UnixEpoch, snapshot.CreationTimestamp() }.Min()!.Value
-        : snapshot.Status?.CompletedAt ?? snapshot.CreationTimestamp() ?? DateTime.UnixEpoch;
+    /// <summary>Returns the time that counts for a snapshot's age: its completion time, or else the object's creation
+    /// time. The creation time of a restored KvSnapshot is only an upper limit, because the file is older than the
+    /// object. Such a snapshot counts as very old if its completion time is unknown.</summary>
+    public static DateTime TimeOf(V1KvSnapshot snapshot)
+    {
+        DateTime? completedAt = snapshot.Status?.CompletedAt;
+        DateTime? createdAt = snapshot.CreationTimestamp();
+        if (snapshot.Status?.Restored == true)
+            return new[] { completedAt ?? DateTime.UnixEpoch, createdAt }.Min()!.Value;
+        return completedAt ?? createdAt ?? DateTime.UnixEpoch;
+    }
 
     private static V1Condition? ReadyOf(V1KvSnapshot snapshot) =>
         snapshot.Status?.Conditions?.FirstOrDefault(each => each.Type == "Ready");

@@ -11,9 +11,11 @@ public sealed class SnapshotStorage
 {
     public const string MountPath = "/snapshots";
 
-    /// <summary>Matches the ending of a snapshot's file name.</summary>
+    /// <summary>A regular expression for the extensions of a snapshot's file, compressed and encrypted or
+    /// not.</summary>
     internal const string AnyEnding = @"\.db(?:\.zst)?(?:\.age)?";
 
+    private const string EscapedCharacters = @"%#?\$";
     private const string FileRoot = $"file://{MountPath}/";
 
     private SnapshotStorage(StoreAccess access, string location) => (Access, Location) = (access, location);
@@ -23,40 +25,43 @@ public sealed class SnapshotStorage
     /// <summary>The URL passed to kv-node commands.</summary>
     public string Url => UrlAt(MountPath);
 
-    /// <summary>The location shown to users: the URL, or the path in the volume.</summary>
+    /// <summary>The location that users see: the URL for a bucket, or the path within the volume for a claim.</summary>
     public string Location { get; }
 
     /// <summary>The file name's ending, which shows its compression and encryption.</summary>
     public string Ending => Regex.Match(Location, AnyEnding + @"\z").Value;
 
-    /// <summary>Computes the snapshot's location, which is unique within its destination.</summary>
+    /// <summary>Returns where a KvSnapshot's file is stored. The location is unique within the destination.</summary>
     public static SnapshotStorage Of(V1KvSnapshot snapshot)
     {
-        // Only the recorded location leads to a file in a subfolder, to the file of a KvSnapshot from another
-        // namespace, and to an object of an earlier release, which did not escape the prefix.
+        // The location in the status takes precedence, because three kinds of location cannot be computed from the
+        // spec: that of a file in a subfolder, that of a KvSnapshot that was copied from another namespace, and that of
+        // a file from an earlier release, which did not escape the prefix.
         string location = snapshot.Status?.Location is { Length: > 0 } recorded
             ? recorded
             : LocationIn(snapshot, snapshot.Name() + EndingOf(snapshot.Spec.Destination));
         return new SnapshotStorage(StoreAccess.Of(snapshot.Spec.Destination), location);
     }
 
-    /// <summary>The folder that holds a cluster's snapshots.</summary>
+    /// <summary>Returns the folder that holds a cluster's snapshots in a destination.</summary>
     public static SnapshotStorage OfFolder(ClusterLayout layout, SnapshotDestination destination)
     {
         var access = StoreAccess.Of(destination);
         return new SnapshotStorage(access, LocationOf(access, FolderKeyOf(destination, layout.Namespace, layout.Name)));
     }
 
-    /// <summary>The key of the folder in which to look for the newest snapshot.</summary>
+    /// <summary>Returns the path, within the bucket or volume, of the folder to search for the newest
+    /// snapshot.</summary>
     public static string FolderKeyOf(NewestSnapshot newest, ClusterLayout layout) =>
         FolderKeyOf(newest.Destination, newest.Namespace ?? layout.Namespace, newest.Cluster ?? layout.Name);
 
-    /// <summary>The key of the snapshots' folder beside an archive.</summary>
+    /// <summary>Returns the path, within the bucket or volume, of the folder with the snapshots of the cluster whose
+    /// archive <paramref name="moment"/> names.</summary>
     public static string FolderKeyOf(ArchiveMoment moment, ClusterLayout layout) =>
         FolderKeyOf(moment.Destination, moment.Namespace ?? layout.Namespace, moment.Cluster ?? layout.Name);
 
-    /// <summary>The key of an archive's folder. It is beside the snapshots' folder, whose listings then stay short.
-    /// </summary>
+    /// <summary>Returns the path of an archive's folder within the bucket or volume. That folder is beside the
+    /// snapshots' folder and not inside it, so that listings of the snapshots stay short.</summary>
     public static string ArchiveKeyOf(SnapshotDestination destination, string @namespace, string cluster) =>
         FolderKeyOf(destination, @namespace, cluster + ".archive");
 
@@ -69,12 +74,14 @@ public sealed class SnapshotStorage
         return new SnapshotStorage(access, LocationOf(access, key)).Url;
     }
 
-    /// <summary>The location of a path below the folder of this snapshot's cluster.</summary>
+    /// <summary>Returns the location of a path that is relative to the snapshot folder of this KvSnapshot's
+    /// cluster.</summary>
     public static string LocationIn(V1KvSnapshot snapshot, string path) => LocationOf(
         StoreAccess.Of(snapshot.Spec.Destination),
         FolderKeyOf(snapshot.Spec.Destination, snapshot.Namespace(), snapshot.Spec.Cluster) + path);
 
-    /// <summary>The location that keeps the snapshot apart from those of other clusters with the same name.</summary>
+    /// <summary>Returns a location in a subfolder that is named after the cluster ID. The subfolder keeps the snapshot
+    /// apart from the snapshots of other clusters with the same name.</summary>
     public static string SeparateLocationOf(V1KvSnapshot snapshot, string clusterId) =>
         LocationIn(snapshot, $"{clusterId}/{snapshot.Name()}{EndingOf(snapshot.Spec.Destination)}");
 
@@ -86,22 +93,30 @@ public sealed class SnapshotStorage
     public static string LocationOf(StoreAccess access, string key) =>
         access.Root is { } root ? root + Escape(key) : key;
 
-    /// <summary>Whether an operator could have stored the snapshot at this location.</summary>
+    /// <summary>Whether some release of the operator could have chosen this location for the snapshot, if the snapshot
+    /// was taken in the given namespace.</summary>
     public static bool CanBeAt(V1KvSnapshot snapshot, string @namespace, string location)
     {
         var access = StoreAccess.Of(snapshot.Spec.Destination);
         string key = FolderKeyOf(snapshot.Spec.Destination, @namespace, snapshot.Spec.Cluster);
         string file = $"([0-9a-f]{{1,16}}/)?{Regex.Escape(snapshot.Name())}{AnyEnding}";
-        return new[] { LocationOf(access, key), access.Root + key }
-                .Any(folder => Regex.IsMatch(location, $@"\A{Regex.Escape(folder)}{file}\z")) &&
-            (access.Root is null || !location.Contains("$(", StringComparison.Ordinal));
+        string[] escapedAndUnescapedFolder = [LocationOf(access, key), access.Root + key];
+        bool isInFolder =
+            escapedAndUnescapedFolder.Any(folder => Regex.IsMatch(location, $@"\A{Regex.Escape(folder)}{file}\z"));
+
+        // A bucket's location becomes a container's argument unchanged, and Kubernetes would expand $(NAME) there.
+        bool wouldBeExpanded = access.Root is not null && location.Contains("$(", StringComparison.Ordinal);
+        return isInFolder && !wouldBeExpanded;
     }
 
-    /// <summary>The URL if the claim is mounted at this path.</summary>
+    /// <summary>Returns the file's URL for a pod that mounts the destination's claim at the given path. The URL of a
+    /// file in a bucket does not depend on that path.</summary>
     public string UrlAt(string mountPath) => Access.Root is null ? $"file://{mountPath}/{Escape(Location)}" : Location;
 
-    /// <summary>Gives the pod's first container the claim, the variables and the identity that it needs.</summary>
-    /// <param name="prefix">Precedes the variables of a command's second store, which is only read.</param>
+    /// <summary>Gives a pod what its first container needs to reach this storage: the claim's volume, the environment
+    /// variables, and the labels for a workload identity.</summary>
+    /// <param name="prefix">A prefix for the variables' names, if this storage is the source of a copy. The claim is
+    /// then mounted read-only.</param>
     public void AddTo(V1PodTemplateSpec pod, string mountPath = MountPath, string prefix = "")
     {
         V1Container container = pod.Spec!.Containers![0];
@@ -110,7 +125,7 @@ public sealed class SnapshotStorage
         if (Access.Claim is not { } claim)
             return;
 
-        // A pod that lists one claim twice never starts.
+        // An existing volume for the same claim is reused, because a pod that lists one claim twice never starts.
         V1Volume? volume = pod.Spec.Volumes!.FirstOrDefault(each => each.PersistentVolumeClaim?.ClaimName == claim);
         if (volume is null)
         {
@@ -131,7 +146,9 @@ public sealed class SnapshotStorage
         (destination.PersistentVolumeClaim is null ? $"{@namespace}/{cluster}/" : $"{cluster}/");
 
     /// <summary>Escapes only the characters that would change a URL's meaning, so that other S3 tools can use the
-    /// location as it is. Kubernetes would expand <c>$(NAME)</c> in a container's arguments.</summary>
+    /// location as it is. The dollar sign is escaped too, because Kubernetes would expand <c>$(NAME)</c> in a
+    /// container's arguments.</summary>
     private static string Escape(string path) =>
-        string.Concat(path.Select(each => each is '%' or '#' or '?' or '\\' or '$' ? Uri.HexEscape(each) : $"{each}"));
+        string.Concat(path.Select(each =>
+            EscapedCharacters.Contains(each, StringComparison.Ordinal) ? Uri.HexEscape(each) : $"{each}"));
 }

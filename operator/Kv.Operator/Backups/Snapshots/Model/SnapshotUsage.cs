@@ -14,23 +14,33 @@ internal static class SnapshotUsage
     public static bool IsReadBy(V1KvCluster cluster, V1KvSnapshot snapshot)
     {
         string name = snapshot.Name();
-        bool isRecovered = cluster.Status?.Recovery?.Snapshot == name ||
+        bool isSourceOfRecovery = cluster.Status?.Recovery?.Snapshot == name ||
             RecoveryRequest.Read(cluster.GetAnnotation(Names.Recover))?.From.Snapshot?.Name == name;
-        bool isToForm = cluster.Status?.ClusterId is null && cluster.DeletionTimestamp() is null;
-        SnapshotSource? source = isToForm ? cluster.Spec.Bootstrap?.FromSnapshot : null;
-        return isRecovered || source?.Name == name || IsAt(source?.Location, snapshot);
+        bool awaitsBootstrap = cluster.Status?.ClusterId is null && cluster.DeletionTimestamp() is null;
+        SnapshotSource? source = awaitsBootstrap ? cluster.Spec.Bootstrap?.FromSnapshot : null;
+        return isSourceOfRecovery || source?.Name == name || IsAt(source?.Location, snapshot);
     }
 
-    /// <summary>The names of the snapshots that unfinished KvRestores name.</summary>
+    /// <summary>Lists the names of the snapshots that the namespace's unfinished KvRestores restore from. A KvRestore
+    /// with another kind of source contributes null.</summary>
     public static async Task<IEnumerable<string?>> OfRestoresAsync(
         IKubernetesClient client, string? @namespace, CancellationToken cancellationToken) =>
         (await RestoreList.ListAsync(client, @namespace, cancellationToken))
             .Where(each => each.Status.EndedAt is null).Select(each => each.Spec.From.Snapshot?.Name);
 
-    /// <summary>Whether an explicit location refers to this KvSnapshot's file.</summary>
-    private static bool IsAt(SnapshotLocation? location, V1KvSnapshot snapshot) =>
-        location is not null && StoreAccess.Of(location) is var access &&
-        access.Claim == snapshot.Spec.Destination.PersistentVolumeClaim?.ClaimName &&
-        snapshot.Status?.Location is { } stored && StoreAccess.KeyOf(location) is var key &&
-        (stored == access.Root + key || stored == SnapshotStorage.LocationOf(access, key));
+    /// <summary>Whether a location from a cluster's bootstrap settings refers to this KvSnapshot's file.</summary>
+    private static bool IsAt(SnapshotLocation? location, V1KvSnapshot snapshot)
+    {
+        if (location is null)
+            return false;
+        var access = StoreAccess.Of(location);
+        if (access.Claim != snapshot.Spec.Destination.PersistentVolumeClaim?.ClaimName)
+            return false;
+        if (snapshot.Status?.Location is not { } stored)
+            return false;
+
+        // Earlier releases stored the location without escaping it, so both forms are compared.
+        string key = StoreAccess.KeyOf(location);
+        return stored == access.Root + key || stored == SnapshotStorage.LocationOf(access, key);
+    }
 }

@@ -15,21 +15,27 @@ public static class UpgradeSnapshots
     public static V1KvSnapshot Build(ClusterLayout layout, ClusterAction.TakeSnapshot take) =>
         Build(layout, take.Name, take.At, SnapshotNames.UpgradeLabel, layout.UpgradeDestination!);
 
-    /// <summary>It counts as a run of the schedule, so it does not push pre-upgrade snapshots out of retention.
-    /// </summary>
+    /// <summary>Builds the KvSnapshot that is taken before a cluster hibernates. It is labelled as a scheduled
+    /// snapshot, so that retention does not delete a pre-upgrade snapshot to make room for it.</summary>
     public static V1KvSnapshot Build(ClusterLayout layout, ClusterAction.TakeLastSnapshot take) =>
         Build(layout, take.Name, take.At, SnapshotNames.ScheduleLabel, layout.HibernationDestination!);
 
-    /// <summary>Reads the snapshot that hibernation is waiting for, if any.</summary>
+    /// <summary>Reads the KvSnapshot that must finish before the cluster hibernates.</summary>
+    /// <returns>Null if hibernation waits for no snapshot, or if the KvSnapshot does not exist.</returns>
     public static async Task<ObservedUpgradeSnapshot?> FindLastAsync(
-        IKubernetesClient client, ClusterLayout layout, ClusterRecord record, CancellationToken cancellationToken) =>
-        record.Hibernation is { Step: HibernationStep.TakingSnapshot } asked &&
-        layout.HibernationDestination is { } destination &&
-        await client.GetAsync<V1KvSnapshot>(asked.Snapshot, layout.Namespace, cancellationToken) is { } snapshot
-            ? Read(snapshot, layout, asked.Since, destination)
-            : null;
+        IKubernetesClient client, ClusterLayout layout, ClusterRecord record, CancellationToken cancellationToken)
+    {
+        if (record.Hibernation is not { Step: HibernationStep.TakingSnapshot } asked)
+            return null;
+        if (layout.HibernationDestination is not { } destination)
+            return null;
+        V1KvSnapshot? snapshot =
+            await client.GetAsync<V1KvSnapshot>(asked.Snapshot, layout.Namespace, cancellationToken);
+        return snapshot is null ? null : Read(snapshot, layout, asked.Since, destination);
+    }
 
-    /// <summary>Reads the requested snapshot, if an upgrade is waiting for one.</summary>
+    /// <summary>Reads the KvSnapshot that must be verified before an upgrade begins.</summary>
+    /// <returns>Null if no upgrade waits for a snapshot, or if the KvSnapshot does not exist.</returns>
     /// <exception cref="KubernetesException">The API server rejected the request; retry later.</exception>
     public static async Task<ObservedUpgradeSnapshot?> FindAsync(
         IKubernetesClient client,
@@ -85,6 +91,8 @@ public static class UpgradeSnapshots
         bool isOver = SnapshotReport.IsOver(snapshot) || snapshot.DeletionTimestamp() is not null;
         bool isGood = SnapshotReport.IsGood(snapshot) && snapshot.DeletionTimestamp() is null;
         bool isWaiting = snapshot.Status is { Phase: SnapshotReport.Pending } or { JobProblem: not null };
+        bool hasProblem = (isOver && !isGood) || isWaiting;
+        string problem = hasProblem ? snapshot.Status?.Message ?? "It is being deleted." : "";
         return new ObservedUpgradeSnapshot(isOurs)
         {
             Uid = snapshot.Uid(),
@@ -92,7 +100,7 @@ public static class UpgradeSnapshots
             IsGood = isGood,
             HasOutdatedDestination = isOurs && SnapshotReport.HasOutdatedDestination(snapshot, destination),
             EndedAt = isOver ? new DateTimeOffset(SnapshotReport.TimeOf(snapshot), TimeSpan.Zero) : null,
-            Problem = (isOver && !isGood) || isWaiting ? snapshot.Status?.Message ?? "It is being deleted." : "",
+            Problem = problem,
             LacksImage = isWaiting && PullError.Reasons.Any(reason =>
                 snapshot.Status?.Message?.Contains($"({reason})", StringComparison.Ordinal) == true),
         };
