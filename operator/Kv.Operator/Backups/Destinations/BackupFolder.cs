@@ -7,16 +7,18 @@ using Kv.Operator.Resources.ToolPods;
 
 namespace Kv.Operator.Backups.Destinations;
 
-/// <summary>A cluster's folder in a destination from the cluster's spec. Jobs on this folder are owned by the
-/// KvCluster.</summary>
+/// <summary>A cluster's folder in one of the backup destinations that the cluster's spec names. This type builds the
+/// Jobs and pods that work on the folder. The KvCluster owns those Jobs.</summary>
 internal sealed record BackupFolder(ClusterLayout Layout, SnapshotDestination Destination)
 {
     private const int TtlSeconds = 300;
 
-    /// <summary>This limit is short, because a new cluster's first scheduled snapshot waits for a listing.</summary>
+    /// <summary>How long a Job on the folder may run. The limit is short, because a new cluster's first scheduled
+    /// snapshot waits for the Job that lists the folder.</summary>
     private static readonly TimeSpan RunMax = TimeSpan.FromMinutes(3);
 
-    /// <summary>Null to use the service account of the cluster's snapshot Jobs.</summary>
+    /// <summary>The service account of the folder's Jobs and pods; null to use that of the cluster's snapshot
+    /// Jobs.</summary>
     public string? ServiceAccountName { get; init; }
 
     /// <summary>The URL of the folder with the cluster's snapshots.</summary>
@@ -26,11 +28,11 @@ internal sealed record BackupFolder(ClusterLayout Layout, SnapshotDestination De
 
     public string JobName(string what) => SnapshotNames.JobOf(Layout.Cluster, what);
 
-    /// <summary>Runs a subcommand of <c>snapshot</c> on the folder.</summary>
+    /// <summary>Builds a Job that runs a subcommand of <c>kv-node snapshot</c> on the folder.</summary>
     public V1Job SnapshotCommand(string what, params string[] command) =>
         Job(what, ["snapshot", command[0], $"--in={Url}", .. command[1..]]);
 
-    /// <summary>Runs any command that uses the destination, once.</summary>
+    /// <summary>Builds a Job that runs a kv-node command with access to the destination.</summary>
     /// <param name="what">The end of the Job's name.</param>
     public V1Job Job(string what, string[] arguments)
     {
@@ -41,7 +43,8 @@ internal sealed record BackupFolder(ClusterLayout Layout, SnapshotDestination De
         return job;
     }
 
-    /// <summary>Runs any command that uses the destination, until the pod is deleted.</summary>
+    /// <summary>Builds the template of a pod that runs a kv-node command with access to the destination, and keeps
+    /// running until the pod is deleted.</summary>
     public V1PodTemplateSpec LongLivedPod(ToolLabel label, string container, string[] arguments)
     {
         V1PodTemplateSpec template = ToolPod.Template(Layout, label, ServiceAccountName);

@@ -8,16 +8,19 @@ using Org.BouncyCastle.Math.EC.Rfc7748;
 
 namespace Kv.Operator.Backups.Destinations;
 
-/// <summary>The public halves of the private keys in an identity Secret. They show which backups a restore could
-/// decrypt, without reading any.</summary>
-/// <param name="Held">Null if there is no such Secret: the keys may be kept outside Kubernetes.</param>
+/// <summary>The public keys that belong to the private keys in a cluster's identity Secret, from which restores decrypt
+/// backups. The public keys show which backups a restore could decrypt, without reading any backup.</summary>
+/// <param name="Secret">The name of the Secret.</param>
+/// <param name="Held">The public keys. The value is null if the Secret does not exist, which need not be a problem,
+/// because the private keys may be kept outside Kubernetes.</param>
 internal sealed record BackupKeys(string Secret, IReadOnlyList<string>? Held)
 {
     private const int KeysMax = 256;
 
     private static readonly string[] SkippedLines = ["#", "AGE-PLUGIN-", "AGE-SECRET-KEY-PQ-"];
 
-    /// <summary>What to tell the user if no key fits.</summary>
+    /// <summary>The message for the user if the Secret has no private key for any of the configured
+    /// recipients.</summary>
     public string Mismatch =>
         $"The Secret {Secret} has no private key for any of encryption.recipients, or its key " +
         $"{RestoreSource.IdentityKey} has an invalid line. Correct the Secret or the recipients.";
@@ -29,7 +32,8 @@ internal sealed record BackupKeys(string Secret, IReadOnlyList<string>? Held)
         return new BackupKeys(name, secret is null ? null : RecipientsOf(secret.Text(RestoreSource.IdentityKey)));
     }
 
-    /// <returns>Empty if a line is invalid, because a restore then rejects the whole file.</returns>
+    /// <summary>Derives the public keys from the text of an age identity file.</summary>
+    /// <returns>The public keys; none if any line is invalid, because a restore then rejects the whole file.</returns>
     public static string[] RecipientsOf(string identities)
     {
         byte[]?[] keys =
@@ -42,24 +46,37 @@ internal sealed record BackupKeys(string Secret, IReadOnlyList<string>? Held)
         return keys.All(key => key?.Length == X25519.ScalarSize) ? [.. keys.Select(key => RecipientOf(key!))] : [];
     }
 
-    /// <returns>Empty for a plain snapshot, and for an imported one.</returns>
+    /// <summary>Returns the public keys for which a snapshot is encrypted. The list is empty for an unencrypted
+    /// snapshot, and for an imported snapshot, whose keys are not known.</summary>
     public static IList<string> RecipientsOf(V1KvSnapshot snapshot) =>
         snapshot.Spec.Destination.Encryption?.Recipients ?? snapshot.Status?.Recipients ?? [];
 
-    /// <summary>Whether the Secret exists and cannot decrypt a file for these recipients.</summary>
+    /// <summary>Whether the Secret exists but has no private key for any of these recipients, so that it cannot decrypt
+    /// a file that is encrypted for them. The result is false for an unencrypted file.</summary>
     public bool Lack(ICollection<string> recipients) => recipients.Count > 0 && Held?.Any(recipients.Contains) == false;
 
-    /// <summary>Lists the keys of existing backups that are not among the present recipients.</summary>
-    /// <param name="expiryOf">When retention deletes a backup; null if that is not known.</param>
+    /// <summary>Lists the public keys for which existing backups are encrypted, but which are no longer configured.
+    /// Each entry says until when a backup needs the key, and whether the Secret cannot decrypt such a
+    /// backup.</summary>
+    /// <param name="expiryOf">Returns when retention deletes a backup, or null if that is not known.</param>
+    /// <returns>Null if no backup has such a key.</returns>
     public KvOldKeyStatus[]? FindOld<T>(
         IEnumerable<T> backups, IList<string> present, Func<T, IList<string>> recipientsOf, Func<T, DateTime?> expiryOf)
     {
+        List<(string Key, DateTime? Until, bool IsMissing)> oldKeyUses = [];
+        foreach (T backup in backups)
+        {
+            foreach (string key in recipientsOf(backup).Except(present))
+                oldKeyUses.Add((key, expiryOf(backup), Lack(recipientsOf(backup))));
+        }
+
         KvOldKeyStatus[] old =
         [
-            .. backups.SelectMany(backup => recipientsOf(backup).Except(present)
-                    .Select(key => (Key: key, Until: expiryOf(backup), IsMissing: Lack(recipientsOf(backup)))))
-                .GroupBy(use => use.Key).OrderBy(uses => uses.Key, StringComparer.Ordinal)
-                .Take(KvOldKeyStatus.CountMax).Select(uses => new KvOldKeyStatus
+            .. oldKeyUses
+                .GroupBy(use => use.Key)
+                .OrderBy(uses => uses.Key, StringComparer.Ordinal)
+                .Take(KvOldKeyStatus.CountMax)
+                .Select(uses => new KvOldKeyStatus
                 {
                     Recipient = uses.Key,
                     NeededUntil = uses.Any(use => use.Until is null) ? null : uses.Max(use => use.Until),
@@ -69,7 +86,8 @@ internal sealed record BackupKeys(string Secret, IReadOnlyList<string>? Held)
         return old.Length > 0 ? old : null;
     }
 
-    /// <summary>Sentences to append to a condition's message.</summary>
+    /// <summary>Returns one sentence for each old key that backups still need, to append to a condition's
+    /// message.</summary>
     public string Describe(IEnumerable<KvOldKeyStatus>? old) => string.Concat(old?.Select(key =>
         $" Older backups need the private key of {key.Recipient} until " +
         (key.NeededUntil is { } time ? $"about {time:u}" : "they are deleted") +

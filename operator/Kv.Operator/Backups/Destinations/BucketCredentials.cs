@@ -8,15 +8,22 @@ using Kv.Operator.Resources.Pods;
 
 namespace Kv.Operator.Backups.Destinations;
 
-/// <summary>Chooses the credentials for a file that already exists. A KvSnapshot's destination is immutable, so the
-/// Secret that it names may be revoked or gone. The choice is the first Secret that is complete: the one with which the
-/// cluster now writes to that folder, the KvSnapshot's own, or another that the spec names for the same bucket.
-/// The cluster's comes after the own one while it is known to fail. Credentials never go to another bucket or
-/// endpoint.</summary>
+/// <summary>Chooses the credentials with which a Job reaches a snapshot's existing file. A KvSnapshot's destination is
+/// immutable, so the Secret that it names may have been revoked or deleted since. The first of these candidates that
+/// has all required keys is chosen:
+/// <list type="number">
+/// <item>The Secret with which the cluster now writes to the same folder, unless it is known to fail.</item>
+/// <item>The KvSnapshot's own Secret.</item>
+/// <item>Any other Secret that the cluster's spec names for the same bucket.</item>
+/// </list>
+/// Credentials are never sent to a bucket or endpoint other than the one that they were configured for.</summary>
 internal static class BucketCredentials
 {
-    /// <param name="reader">The spec of a cluster that restores the snapshot.</param>
-    /// <returns>The snapshot with those credentials, to build a Job from. It must not be saved.</returns>
+    /// <summary>Finds credentials that can reach the snapshot's file now.</summary>
+    /// <param name="reader">The spec of a cluster that restores the snapshot, whose Secrets are then candidates too;
+    /// null if the file is not read for a restore.</param>
+    /// <returns>The KvSnapshot with the chosen credentials, or unchanged if none are usable. The result is only for
+    /// building a Job, and must not be saved.</returns>
     public static async Task<V1KvSnapshot> RenewAsync(
         IKubernetesClient client, V1KvSnapshot snapshot, KvClusterSpec? reader, CancellationToken token)
     {
@@ -27,29 +34,39 @@ internal static class BucketCredentials
         V1KvCluster? cluster = await client.GetAsync<V1KvCluster>(snapshot.Spec.Cluster, snapshot.Namespace(), token);
         KvClusterSpec? spec = cluster?.Spec;
         IEnumerable<SnapshotDestination> successors = WrittenBy(spec)
-            .Where(each => snapshot.Spec.ServiceAccountName is null && !IsFailing(cluster!, each) &&
-                AllowedDestinations.FolderOf(each) == AllowedDestinations.FolderOf(own))
+            .Where(IsSuccessor)
             .OrderBy(each => StoreAccess.Of(each).Secret != store.Secret);
-        IEnumerable<string?> names = successors.Append(own).Concat(NamedBy(spec)).Concat(NamedBy(reader))
-            .Select(StoreAccess.Of).Where(store.IsSameStore).Select(each => each.Secret).Distinct();
-        foreach (string? name in names)
+        IEnumerable<SnapshotDestination> candidates =
+            successors.Append(own).Concat(NamedBy(spec)).Concat(NamedBy(reader));
+        IEnumerable<string?> secretNames =
+            candidates.Select(StoreAccess.Of).Where(store.IsSameStore).Select(each => each.Secret).Distinct();
+        foreach (string? name in secretNames)
         {
-            if (name is null || (await client.GetAsync<V1Secret>(name, snapshot.Namespace(), token) is { } secret &&
-                store.MissingKeys(secret).Count == 0))
-            {
-                return With(snapshot, name);
-            }
+            // A destination without a Secret uses the pod's workload identity, so there are no keys to check.
+            if (name is null)
+                return WithSecret(snapshot, secret: null);
+            V1Secret? secret = await client.GetAsync<V1Secret>(name, snapshot.Namespace(), token);
+            if (secret is not null && store.MissingKeys(secret).Count == 0)
+                return WithSecret(snapshot, name);
         }
 
         return snapshot;
+
+        bool IsSuccessor(SnapshotDestination current) =>
+            snapshot.Spec.ServiceAccountName is null &&
+            !IsFailing(cluster!, current) &&
+            AllowedDestinations.FolderOf(current) == AllowedDestinations.FolderOf(own);
     }
 
-    // The access test alone also fails for credentials that merely may not delete.
+    /// <summary>Whether the cluster's conditions show that a destination of its schedule does not work: the access test
+    /// has failed, and the backups there are not ready either. A failed access test alone is not enough, because the
+    /// test also fails for credentials that lack only the right to delete.</summary>
     private static bool IsFailing(V1KvCluster cluster, SnapshotDestination destination)
     {
-        bool Fails(SnapshotDestination? tested, string access, string result) =>
-            ReferenceEquals(tested, destination) && StatusWriter.ConditionOf(cluster, access)?.Status == "False" &&
-            StatusWriter.ConditionOf(cluster, result)?.Status != "True";
+        bool Fails(SnapshotDestination? tested, string accessCondition, string backupCondition) =>
+            ReferenceEquals(tested, destination) &&
+            StatusWriter.ConditionOf(cluster, accessCondition)?.Status == "False" &&
+            StatusWriter.ConditionOf(cluster, backupCondition)?.Status != "True";
         SnapshotScheduleSpec? spec = cluster.Spec.Snapshots;
         return Fails(spec?.Destination, DestinationConditions.DestinationReady, DestinationConditions.BackupReady) ||
             Fails(spec?.CopyTo, DestinationConditions.CopyDestinationReady, DestinationConditions.CopyReady);
@@ -59,12 +76,14 @@ internal static class BucketCredentials
         new[] { spec?.Snapshots?.Destination, spec?.Snapshots?.CopyTo, spec?.Upgrade?.Destination }
             .OfType<SnapshotDestination>();
 
-    // An allowed destination without a Secret does not imply a workload identity.
+    /// <summary>Returns all destinations in a cluster's spec that can supply credentials. An entry of
+    /// spec.allowedSnapshotDestinations without a Secret is left out, because such an entry does not imply that a
+    /// workload identity exists.</summary>
     private static IEnumerable<SnapshotDestination> NamedBy(KvClusterSpec? spec) => WrittenBy(spec)
         .Concat(new[] { spec?.Archive?.Destination }.OfType<SnapshotDestination>())
         .Concat(spec?.AllowedSnapshotDestinations?.Where(each => StoreAccess.Of(each).Secret is not null) ?? []);
 
-    private static V1KvSnapshot With(V1KvSnapshot snapshot, string? secret)
+    private static V1KvSnapshot WithSecret(V1KvSnapshot snapshot, string? secret)
     {
         V1KvSnapshot changed = KubernetesJson.Clone(snapshot);
         changed.Spec.Destination.S3?.CredentialsSecret = secret;

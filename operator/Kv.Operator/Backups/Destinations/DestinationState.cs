@@ -9,21 +9,23 @@ using Kv.Operator.Resources.Pods;
 
 namespace Kv.Operator.Backups.Destinations;
 
-/// <summary>A destination with its Secret or claim as they are now. Each result about a destination is stored with one
-/// of these hashes, and counts only while that hash stays the same.</summary>
-/// <param name="AccessHash">Covers all that decides whether a Job reaches the files.</param>
+/// <summary>A backup destination, with hashes of the present state of its settings and of its Secret or claim. Each
+/// result about a destination, such as that of an access test, is stored with one of these hashes, and counts only
+/// while that hash stays the same.</summary>
+/// <param name="AccessHash">A hash of everything that decides whether a Job can reach the destination's files.</param>
 internal sealed record DestinationState(SnapshotDestination Destination, string AccessHash)
 {
     private const int RetryStepsMax = 4;
 
-    /// <summary>The result of the access test for this very state; null where none runs.</summary>
+    /// <summary>The condition that reports whether a Job can access the destination with its present settings and
+    /// credentials; null if no such access test runs for this destination.</summary>
     public V1Condition? Access { get; init; }
 
     public string Place => AllowedDestinations.Describe(Destination);
 
     public IList<string> Recipients => Destination.Encryption?.Recipients ?? [];
 
-    /// <summary>Covers the access and the recipients.</summary>
+    /// <summary>A hash of both <see cref="AccessHash"/> and the public keys for which backups are encrypted.</summary>
     public string Hash => ShortHash.Of(string.Join('\n', [AccessHash, .. Recipients.Order(StringComparer.Ordinal)]));
 
     public static async Task<DestinationState> ReadAsync(
@@ -39,7 +41,8 @@ internal sealed record DestinationState(SnapshotDestination Destination, string 
             _ => null,
         };
 
-        // As in ToolPod. A service account can carry a workload identity, which matters only for a bucket.
+        // The service account is chosen in the same order as ToolPod chooses it for a Job. It is part of the hash only
+        // for a bucket, because it can carry a workload identity, which a claim does not use.
         string? account = store.Root is null
             ? null
             : folder.ServiceAccountName ?? layout.Spec.Snapshots?.ServiceAccountName ??
@@ -49,7 +52,8 @@ internal sealed record DestinationState(SnapshotDestination Destination, string 
         return new DestinationState(destination, ShortHash.Of(string.Join('\n', parts.Concat(variables))));
     }
 
-    /// <summary>The variables that Jobs get, such as a proxy.</summary>
+    /// <summary>Lists the variables from spec.env that Jobs get, such as a proxy's address, as NAME=value. A value that
+    /// comes from a Secret is represented by the Secret's fingerprint.</summary>
     private static async Task<List<string>> VariablesAsync(
         IKubernetesClient client, ClusterLayout layout, CancellationToken token)
     {
@@ -67,28 +71,40 @@ internal sealed record DestinationState(SnapshotDestination Destination, string 
         return found;
     }
 
-    /// <summary>Whether the snapshot has this folder and these recipients.</summary>
+    /// <summary>Whether a KvSnapshot names this destination's folder, and is encrypted for the same public
+    /// keys.</summary>
     public bool Matches(V1KvSnapshot snapshot) =>
         AllowedDestinations.Describe(snapshot.Spec.Destination) == Place &&
         Recipients.ToHashSet().SetEquals(snapshot.Spec.Destination.Encryption?.Recipients ?? []);
 
-    /// <summary>Whether the snapshot was started in this very state.</summary>
+    /// <summary>Whether a snapshot was started with this destination's present folder, recipients and
+    /// credentials.</summary>
     public bool HasWritten(V1KvSnapshot snapshot) => Matches(snapshot) && snapshot.Status.AccessHash == AccessHash;
 
-    /// <summary>Whether a Job has shown that a successful snapshot can be read in this state.</summary>
+    /// <summary>Whether a Job has shown that a successful snapshot can be read with the destination's present settings
+    /// and credentials, either by writing the snapshot with them or by passing the access test.</summary>
     public bool Reaches(V1KvSnapshot snapshot) =>
         HasWritten(snapshot) || (MayReach(snapshot) && Access?.Status == "True");
 
-    /// <summary>Whether the access test has shown that, or still may. It cannot for a claim that was replaced. The
-    /// snapshots of operators before 10.4.0 have no hash.</summary>
-    public bool MayReach(V1KvSnapshot snapshot) =>
-        Matches(snapshot) && Access is { Status: "True" } or { Reason: "Checking" } &&
-        (Destination.PersistentVolumeClaim is null || snapshot.Status.AccessHash is null);
+    /// <summary>Whether the access test has shown that the snapshot's file can be reached, or is still running and may
+    /// show it. For a claim the test proves nothing, because the claim may have been replaced by an empty one. The
+    /// exception is a snapshot of an operator before 10.4.0, which has no hash that could identify its claim.</summary>
+    public bool MayReach(V1KvSnapshot snapshot)
+    {
+        if (!Matches(snapshot))
+            return false;
+        bool hasPassedOrIsChecking = Access is { Status: "True" } or { Reason: "Checking" };
+        bool isBucket = Destination.PersistentVolumeClaim is null;
+        return hasPassedOrIsChecking && (isBucket || snapshot.Status.AccessHash is null);
+    }
 
-    /// <summary>When to repeat a failed snapshot: after 1, 4, 16, 64 and then always 256 minutes, or as soon as the
-    /// access test begins to pass.</summary>
-    public DateTime RetryTimeOf(V1KvSnapshot failed, int retries) =>
-        Access is { Status: "True" } && Access.LastTransitionTime > SnapshotReport.TimeOf(failed)
-            ? SnapshotReport.TimeOf(failed)
-            : SnapshotReport.TimeOf(failed).AddMinutes(Math.Pow(4, Math.Min(retries, RetryStepsMax)));
+    /// <summary>Returns when to repeat a failed snapshot. The delay grows with the retries: 1, 4, 16, 64 and then
+    /// always 256 minutes. There is no delay if the destination's access test has begun to pass since the
+    /// failure.</summary>
+    public DateTime RetryTimeOf(V1KvSnapshot failed, int retries)
+    {
+        DateTime failedAt = SnapshotReport.TimeOf(failed);
+        bool hasAccessRecovered = Access is { Status: "True" } && Access.LastTransitionTime > failedAt;
+        return hasAccessRecovered ? failedAt : failedAt.AddMinutes(Math.Pow(4, Math.Min(retries, RetryStepsMax)));
+    }
 }

@@ -9,21 +9,22 @@ using Kv.Operator.Resources.Jobs;
 
 namespace Kv.Operator.Backups.Destinations;
 
-/// <summary>Runs the Jobs that work on a cluster's folder in a destination. They are built like snapshot Jobs, but are
-/// owned by the KvCluster. A finished Job that the caller does not delete expires after five minutes and is then
-/// started again, which retries a failure.</summary>
+/// <summary>Runs the Jobs that work on a cluster's folder in a backup destination. These Jobs are built like snapshot
+/// Jobs, but the KvCluster owns them. If the caller does not delete a finished Job, the Job expires after five minutes
+/// and the next call starts it again, which is how a failure is retried.</summary>
 internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
 {
     private readonly SnapshotPrerequisites _prerequisites = new(client);
     private readonly JobRunner _jobs = new(client, clock);
 
-    /// <summary>The first words of a condition's message.</summary>
+    /// <summary>Returns the words that name a destination at the start of a condition's message.</summary>
     public static string PlaceOf(SnapshotDestination destination) =>
         $"The destination {AllowedDestinations.Describe(destination)} ";
 
-    /// <summary>Whether a stored condition is about this destination.</summary>
-    /// <param name="recorded">The destination in the status. Operators before 10.4.0 named it only in the message.
-    /// </param>
+    /// <summary>Whether a stored condition is about this destination, and not about a destination that the spec named
+    /// earlier.</summary>
+    /// <param name="recorded">The destination that the status records for the condition; null for operators before
+    /// 10.4.0, which named the destination only in the condition's message.</param>
     public static bool IsAbout(V1Condition? condition, string? recorded, SnapshotDestination destination)
     {
         string place = AllowedDestinations.Describe(destination);
@@ -32,8 +33,9 @@ internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
             : condition is not null && recorded == place;
     }
 
-    /// <summary>Starts the Job, or reads its result.</summary>
-    /// <param name="id">Distinguishes this Job from others with the same command.</param>
+    /// <summary>Starts a Job that runs a subcommand of <c>kv-node snapshot</c> on the cluster's folder. If the Job
+    /// exists already, this method reads its state instead.</summary>
+    /// <param name="id">Distinguishes this Job from other Jobs with the same command.</param>
     public Task<FolderOutcome> RunAsync(
         ClusterLayout layout, SnapshotDestination destination, string id, string[] command, CancellationToken token)
     {
@@ -41,35 +43,39 @@ internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
         return RunAsync(folder, folder.SnapshotCommand($"{command[0]}-{id}"[..12], command), token);
     }
 
-    /// <summary>Starts a Job that was built for the folder, or reads the result of the one with its name.</summary>
+    /// <summary>Starts a Job that was built for the folder. If a Job with that name exists already, this method reads
+    /// its state instead.</summary>
     public async Task<FolderOutcome> RunAsync(BackupFolder folder, V1Job job, CancellationToken token)
     {
         if (await client.GetAsync<V1Job>(job.Name(), job.Namespace(), token) is { } running)
             return await ReadAsync(running, folder.Layout, token);
         if (await _prerequisites.FindAsync(folder, token) is { } problem)
             return new FolderOutcome { Failure = problem };
-        return await JobRunner.RefusalOfAsync(_jobs.StartAsync(job, folder.Layout, token)) is { } refusal
-            ? new FolderOutcome { Failure = Assessment.Problem("NotAllowed", refusal) }
-            : new FolderOutcome();
+        string? refusal = await JobRunner.RefusalOfAsync(_jobs.StartAsync(job, folder.Layout, token));
+        return refusal is null
+            ? new FolderOutcome()
+            : new FolderOutcome { Failure = Assessment.Problem("NotAllowed", refusal) };
     }
 
     private async Task<FolderOutcome> ReadAsync(V1Job job, ClusterLayout layout, CancellationToken cancellationToken)
     {
-        JobResult answer = await _jobs.ReadAsync(job, cancellationToken);
-        if (await _jobs.DropIfStuckAsync(job, answer, layout, cancellationToken))
+        JobResult result = await _jobs.ReadAsync(job, cancellationToken);
+        if (await _jobs.DropIfStuckAsync(job, result, layout, cancellationToken))
             return new FolderOutcome();
-        V1JobCondition? failed = _jobs.FailureOf(job, answer);
-        failed ??= await _jobs.FailIfIdleAsync(job, answer, JobDeadline.IdleMax, cancellationToken);
-        if (answer.Output is not null || (failed is null && !JobConditions.IsComplete(job) && !answer.HasEnded))
+        V1JobCondition? failed = _jobs.FailureOf(job, result);
+        failed ??= await _jobs.FailIfIdleAsync(job, result, JobDeadline.IdleMax, cancellationToken);
+        bool isUnfinished = failed is null && !JobConditions.IsComplete(job) && !result.HasEnded;
+        if (result.Output is not null || isUnfinished)
         {
-            string? delay = answer.HasStarted ? null : answer.Problem;
-            return new FolderOutcome { Job = job, Output = answer.Output, Age = AgeOf(job), Delay = delay };
+            string? delay = result.HasStarted ? null : result.Problem;
+            return new FolderOutcome { Job = job, Output = result.Output, Age = AgeOf(job), Delay = delay };
         }
 
-        string cause = answer.Problem ?? failed?.Message ?? "The Job's result was lost.";
+        string cause = result.Problem ?? failed?.Message ?? "The Job's result was lost.";
 
-        // Earlier images print their usage instead of an error in JSON.
-        bool isUnknownCommand = answer.HasEnded && answer.Failure is null &&
+        // An image that is too old to know the command prints its usage text instead of an error in JSON, so the Job
+        // ends without a reported failure.
+        bool isUnknownCommand = result.HasEnded && result.Failure is null &&
             !JobImages.ReadsFolders(job.Spec.Template.Spec.Containers[0].Image);
         return new FolderOutcome
         {
@@ -83,37 +89,46 @@ internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
     private TimeSpan AgeOf(V1Job job) => (clock.GetUtcNow().UtcDateTime - job.CreationTimestamp()) ?? TimeSpan.Zero;
 }
 
-/// <summary>The state of a Job in a folder. Without output and failure, it has not ended yet.</summary>
+/// <summary>The state of a Job that works on a backup folder. If both <see cref="Output"/> and <see cref="Failure"/>
+/// are null, the Job has not ended yet.</summary>
 internal sealed record FolderOutcome
 {
     public const string ImageTooOld = "ImageTooOld";
 
+    /// <summary>The Job that was read; null if it was only just started, could not be started, or was deleted to be
+    /// started again.</summary>
     public V1Job? Job { get; init; }
 
     public string? Output { get; init; }
 
     public Assessment? Failure { get; init; }
 
-    /// <summary>Why the Job has not started yet, as a clause; null if nothing is known to hold it up.</summary>
+    /// <summary>Why the Job has not started yet, as a clause; null if nothing is known to delay the Job.</summary>
     public string? Delay { get; init; }
 
-    /// <summary>For how long the Job has existed.</summary>
+    /// <summary>How long the Job has existed.</summary>
     public TimeSpan Age { get; init; }
 
-    /// <summary>The requeue delay. A trial restore can run for hours, so it grows with the Job's age.</summary>
-    public TimeSpan Recheck => TimeSpan.FromSeconds((Job, Failure, Output) switch
+    /// <summary>How long to wait before looking at the Job again. While the Job runs, the delay grows with the Job's
+    /// age, because a trial restore can run for hours.</summary>
+    public TimeSpan Recheck
     {
-        (_, null, null) => Math.Clamp(Age.TotalSeconds / 10, 2, 60),
-        (null, _, _) => 10,
-        _ => 60,
-    });
+        get
+        {
+            bool hasEnded = Failure is not null || Output is not null;
+            if (!hasEnded)
+                return TimeSpan.FromSeconds(Math.Clamp(Age.TotalSeconds / 10, 2, 60));
+            return Job is null ? TimeSpan.FromSeconds(10) : TimeSpan.FromSeconds(60);
+        }
+    }
 }
 
-/// <summary>What the schedule's reconciler must save and do for a condition about a folder.</summary>
-/// <param name="Condition">Null if the cluster should not have it.</param>
+/// <summary>The result of advancing a check of a backup folder: the condition that the reconciler must save in the
+/// cluster's status, and what the reconciler must do afterwards.</summary>
+/// <param name="Condition">The condition to save; null if the cluster should not have that condition.</param>
 internal sealed record FolderStep(V1Condition? Condition)
 {
-    /// <summary>The Job to delete once the status is saved.</summary>
+    /// <summary>A finished Job that the reconciler deletes once the status is saved; null if there is none.</summary>
     public V1Job? Finished { get; init; }
 
     public TimeSpan? Recheck { get; init; }

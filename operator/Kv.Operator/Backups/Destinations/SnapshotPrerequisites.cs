@@ -10,13 +10,14 @@ using Kv.Operator.Resources.Pods;
 
 namespace Kv.Operator.Backups.Destinations;
 
-/// <summary>Checks a snapshot's prerequisites and explains how to fix a missing one. Every such problem may be
-/// temporary.</summary>
+/// <summary>Checks a snapshot's prerequisites, and explains how to provide a missing one. Every problem that these
+/// checks find may be temporary.</summary>
 public sealed class SnapshotPrerequisites(IKubernetesClient client)
 {
     private static readonly string[] TlsKeys = ["ca.crt", "tls.crt", "tls.key"];
 
-    /// <returns>Null if all prerequisites are met.</returns>
+    /// <summary>Checks everything that must hold before a Job takes or copies a snapshot.</summary>
+    /// <returns>The first problem; null if all prerequisites are met.</returns>
     public async Task<Assessment?> FindAsync(
         V1KvSnapshot snapshot, V1KvCluster? cluster, ClusterLayout layout, CancellationToken cancellationToken)
     {
@@ -43,21 +44,27 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
         if (!hasFormed)
             return Assessment.Problem("ClusterNotReady", $"{subject} has no ready member yet.");
 
-        // The Job's login is set only after the seal, and its reads would slow the member that clients wait for.
+        // A cluster that is being promoted gets no snapshot. The Job's login is set only after the promotion seal is
+        // lifted, and the Job's reads would slow down the member that clients are waiting for.
         if (layout.AwaitsSecondMember)
             return Assessment.Problem("ClusterNotReady", $"{subject} is being promoted.");
 
-        if (SnapshotJob.TlsSecretOf(layout) is { } tls &&
-            await MissingAsync(layout.Namespace, tls, MissingTlsKeys, cancellationToken) is { } noTls)
+        if (SnapshotJob.TlsSecretOf(layout) is { } tlsSecret)
         {
-            return noTls;
+            Assessment? tlsProblem =
+                await CheckSecretAsync(layout.Namespace, tlsSecret, MissingTlsKeys, cancellationToken);
+            if (tlsProblem is not null)
+                return tlsProblem;
         }
 
         return await FindAtDestinationAsync(snapshot, cancellationToken);
     }
 
-    /// <summary>Checks what a Job needs that reads the destination and does not contact the cluster.</summary>
-    /// <param name="reader">The spec of a cluster that restores the snapshot.</param>
+    /// <summary>Checks the prerequisites of a Job that reads a snapshot's existing file and does not contact the
+    /// cluster.</summary>
+    /// <param name="reader">The spec of a cluster that restores the snapshot; null if the file is not read for a
+    /// restore.</param>
+    /// <returns>The first problem; null if all prerequisites are met.</returns>
     public async Task<Assessment?> FindForReadingAsync(
         V1KvSnapshot snapshot, KvClusterSpec? reader, CancellationToken cancellationToken)
     {
@@ -66,49 +73,53 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
         if (!await MayContactAsync(snapshot, cancellationToken))
             return Assessment.Problem("DestinationNotAllowed", NotAllowed(snapshot));
         snapshot = await BucketCredentials.RenewAsync(client, snapshot, reader, cancellationToken);
-        return await FindInAsync(snapshot.Namespace(), snapshot.Spec.Destination, cancellationToken);
+        return await CheckStoreAsync(snapshot.Namespace(), snapshot.Spec.Destination, cancellationToken);
     }
 
-    /// <summary>Checks what a Job in a cluster's own folder needs.</summary>
+    /// <summary>Checks the prerequisites of a Job that works on a cluster's own folder in a destination.</summary>
+    /// <returns>The first problem; null if all prerequisites are met.</returns>
     internal async Task<Assessment?> FindAsync(
         BackupFolder folder, CancellationToken cancellationToken) =>
         ProblemOf(folder.Destination) is { } problem
             ? Assessment.Problem("InvalidSpec", problem)
-            : await FindInAsync(folder.Layout.Namespace, folder.Destination, cancellationToken);
+            : await CheckStoreAsync(folder.Layout.Namespace, folder.Destination, cancellationToken);
 
-    /// <returns>Why no Job may delete the snapshot's file; null if one may.</returns>
+    /// <summary>Checks whether a Job may contact the snapshot's destination to delete the file.</summary>
+    /// <returns>The reason to keep the file, as a clause; null if a Job may delete it.</returns>
     public async Task<string?> FindReasonToKeepAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken) =>
         await MayContactAsync(snapshot, cancellationToken)
             ? null
             : $"the KvCluster {snapshot.Spec.Cluster} does not allow that destination";
 
-    /// <summary>Checks only that the destination's claim or Secret exists.</summary>
+    /// <summary>Checks only that the destination's claim exists, or that its Secret exists and has all required
+    /// keys.</summary>
+    /// <returns>The problem; null if there is none.</returns>
     public Task<Assessment?> FindAtDestinationAsync(
         V1KvSnapshot snapshot, CancellationToken cancellationToken) =>
-        FindAtAsync(snapshot.Namespace(), snapshot.Spec.Destination, cancellationToken);
+        CheckClaimOrSecretAsync(snapshot.Namespace(), snapshot.Spec.Destination, cancellationToken);
 
-    private async Task<Assessment?> FindInAsync(
-        string? space, SnapshotDestination destination, CancellationToken cancellationToken) =>
-        await FindMemberVolumeAsync(space, destination, cancellationToken) is { } forbidden
+    private async Task<Assessment?> CheckStoreAsync(
+        string? @namespace, SnapshotDestination destination, CancellationToken cancellationToken) =>
+        await FindMemberVolumeAsync(@namespace, destination, cancellationToken) is { } forbidden
             ? Assessment.Problem("DestinationNotAllowed", forbidden)
-            : await FindAtAsync(space, destination, cancellationToken);
+            : await CheckClaimOrSecretAsync(@namespace, destination, cancellationToken);
 
-    private async Task<Assessment?> FindAtAsync(
-        string? space, SnapshotDestination destination, CancellationToken cancellationToken)
+    private async Task<Assessment?> CheckClaimOrSecretAsync(
+        string? @namespace, SnapshotDestination destination, CancellationToken cancellationToken)
     {
-        var site = StoreAccess.Of(destination);
-        if (site.Claim is { } claim)
+        var store = StoreAccess.Of(destination);
+        if (store.Claim is { } claim)
         {
             V1PersistentVolumeClaim? found =
-                await client.GetAsync<V1PersistentVolumeClaim>(claim, space, cancellationToken);
+                await client.GetAsync<V1PersistentVolumeClaim>(claim, @namespace, cancellationToken);
             return found is null || found.DeletionTimestamp() is not null
                 ? Assessment.Problem(
                     "ClaimMissing", $"The PersistentVolumeClaim {claim} does not exist or is being deleted.")
                 : null;
         }
 
-        return site.Secret is { } secret
-            ? await MissingAsync(space, secret, site.MissingKeys, cancellationToken)
+        return store.Secret is { } secret
+            ? await CheckSecretAsync(@namespace, secret, store.MissingKeys, cancellationToken)
             : null;
     }
 
@@ -143,8 +154,9 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
     private static IReadOnlyList<string> MissingTlsKeys(V1Secret secret) =>
         [.. TlsKeys.Where(key => secret.Data?.ContainsKey(key) != true)];
 
-    /// <summary>Repeats the schema's validation, because an older API server may not enforce all of its rules.
-    /// </summary>
+    /// <summary>Repeats the validation of the CRD's schema, because an older API server may not enforce all of its
+    /// rules.</summary>
+    /// <returns>The message for the first violation; null if the spec is valid.</returns>
     private static string? ProblemOf(KvSnapshotSpec spec)
     {
         if (ProblemOf(spec.Destination) is { } problem)
@@ -170,34 +182,46 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
         $"The KvCluster {snapshot.Spec.Cluster} does not allow snapshots to " +
         $"{AllowedDestinations.Describe(snapshot.Spec.Destination)}. Add it to spec.allowedSnapshotDestinations.";
 
-    /// <summary>Whether a Job may use the bucket of an existing file. Every request carries credentials, which the
-    /// creator of a KvSnapshot may not be allowed to read, so a KvCluster must vouch for the bucket.</summary>
+    /// <summary>Whether a Job may contact the bucket that holds a KvSnapshot's existing file. Every request carries
+    /// credentials, which the creator of the KvSnapshot may not be allowed to read, so a KvCluster in the namespace
+    /// must allow the bucket. A claim needs no credentials, and is always allowed.</summary>
     private async Task<bool> MayContactAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken)
     {
         SnapshotDestination destination = snapshot.Spec.Destination;
         if (StoreAccess.Of(destination).Root is null)
             return true;
-        V1KvCluster? own =
+        V1KvCluster? ownCluster =
             await client.GetAsync<V1KvCluster>(snapshot.Spec.Cluster, snapshot.Namespace(), cancellationToken);
         bool wasAllowed = snapshot.Status is { StartedAt: not null, Restored: not true };
-        if (wasAllowed && own?.Spec.AllowedSnapshotDestinations is null)
+        if (wasAllowed && ownCluster?.Spec.AllowedSnapshotDestinations is null)
             return true;
-        if (own is not null &&
-            await IsAllowedAsync(destination, new ClusterLayout(own, new OperatorDefaults()), cancellationToken))
+        if (ownCluster is not null)
         {
-            return true;
+            var layout = new ClusterLayout(ownCluster, new OperatorDefaults());
+            if (await IsAllowedAsync(destination, layout, cancellationToken))
+                return true;
         }
 
-        // After a disaster, the successor may have another name, and may name only the KvSnapshot.
-        return (await client.ListAsync<V1KvCluster>(snapshot.Namespace(), cancellationToken: cancellationToken))
-            .Any(each => (own is null && AllowedDestinations.Contain(each.Spec, destination)) ||
-                (each.Status?.ClusterId is null && each.Spec.Bootstrap?.FromSnapshot?.Name == snapshot.Name()));
+        // After a disaster, the cluster that replaces the lost one may have another name, and its spec may name only
+        // the KvSnapshot and not the bucket. So any cluster in the namespace can allow the access.
+        IList<V1KvCluster> clusters =
+            await client.ListAsync<V1KvCluster>(snapshot.Namespace(), cancellationToken: cancellationToken);
+        return clusters.Any(each => AllowsForLostCluster(each) || BootstrapsFromSnapshot(each));
+
+        bool AllowsForLostCluster(V1KvCluster other) =>
+            ownCluster is null && AllowedDestinations.Contain(other.Spec, destination);
+
+        bool BootstrapsFromSnapshot(V1KvCluster other) =>
+            other.Status?.ClusterId is null && other.Spec.Bootstrap?.FromSnapshot?.Name == snapshot.Name();
     }
 
     private async Task<bool> IsAllowedAsync(
-        SnapshotDestination destination, ClusterLayout layout, CancellationToken cancellationToken) =>
-        AllowedDestinations.Contain(layout.Spec, destination) ||
-        await IsInUseAsync(destination, layout, cancellationToken);
+        SnapshotDestination destination, ClusterLayout layout, CancellationToken cancellationToken)
+    {
+        if (AllowedDestinations.Contain(layout.Spec, destination))
+            return true;
+        return await IsInUseAsync(destination, layout, cancellationToken);
+    }
 
     private async Task<string?> FindForbiddenAsync(
         V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken) =>
@@ -205,32 +229,37 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
             ? await FindMemberVolumeAsync(snapshot.Namespace(), snapshot.Spec.Destination, cancellationToken)
             : NotAllowed(snapshot);
 
-    /// <summary>Scripts from before spec.allowedSnapshotDestinations keep their bucket until the list is set.</summary>
+    /// <summary>Whether the cluster has no spec.allowedSnapshotDestinations, but already has a verified snapshot in
+    /// this bucket. Scripts that predate that field can thus keep using their bucket until the field is set.</summary>
     private async Task<bool> IsInUseAsync(
-        SnapshotDestination destination, ClusterLayout layout, CancellationToken cancellationToken) =>
-        layout.Spec.AllowedSnapshotDestinations is null &&
-        (await client.ListAsync<V1KvSnapshot>(layout.Namespace, cancellationToken: cancellationToken))
-            .Any(each => AllowedDestinations.IsProvenBy(each, layout, destination));
+        SnapshotDestination destination, ClusterLayout layout, CancellationToken cancellationToken)
+    {
+        if (layout.Spec.AllowedSnapshotDestinations is not null)
+            return false;
+        IList<V1KvSnapshot> snapshots =
+            await client.ListAsync<V1KvSnapshot>(layout.Namespace, cancellationToken: cancellationToken);
+        return snapshots.Any(each => AllowedDestinations.IsProvenBy(each, layout, destination));
+    }
 
     private async Task<string?> FindMemberVolumeAsync(
-        string? space, SnapshotDestination destination, CancellationToken cancellationToken)
+        string? @namespace, SnapshotDestination destination, CancellationToken cancellationToken)
     {
         if (destination.PersistentVolumeClaim?.ClaimName is not { } name)
             return null;
         V1PersistentVolumeClaim? claim =
-            await client.GetAsync<V1PersistentVolumeClaim>(name, space, cancellationToken);
+            await client.GetAsync<V1PersistentVolumeClaim>(name, @namespace, cancellationToken);
         return claim?.GetLabel(Names.Member) is { } member
             ? $"The claim {name} is the data volume of the member {member}. Use a separate claim for snapshots."
             : null;
     }
 
-    private async Task<Assessment?> MissingAsync(
-        string? space,
+    private async Task<Assessment?> CheckSecretAsync(
+        string? @namespace,
         string name,
         Func<V1Secret, IReadOnlyList<string>> missingIn,
         CancellationToken cancellationToken)
     {
-        V1Secret? secret = await client.GetAsync<V1Secret>(name, space, cancellationToken);
+        V1Secret? secret = await client.GetAsync<V1Secret>(name, @namespace, cancellationToken);
         if (secret is null)
             return Assessment.Problem("SecretMissing", $"The Secret {name} does not exist in this namespace.");
         IReadOnlyList<string> missing = missingIn(secret);
