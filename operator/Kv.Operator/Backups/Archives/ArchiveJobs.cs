@@ -15,8 +15,9 @@ using Kv.Operator.Resources.Pods;
 
 namespace Kv.Operator.Backups.Archives;
 
-/// <summary>Runs the trial restore, a Job that replays an archive in scratch space. Its result counts only
-/// for the destination, the recipients and the Secrets with which it ran.</summary>
+/// <summary>Runs the trial restore, a Job that replays a cluster's archive in scratch space and compares the result
+/// with the cluster's hash. A trial's result counts only for the destination, the recipients and the Secrets with which
+/// it ran.</summary>
 internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
 {
     public const string ConditionType = "ArchiveVerified";
@@ -26,7 +27,9 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
 
     private readonly FolderJobs _jobs = new(client, clock);
 
-    /// <param name="status">Updated with the result of the trial restore.</param>
+    /// <summary>Starts or follows the trial restore if one is due, and returns the condition ArchiveVerified.</summary>
+    /// <param name="status">The archive's status, which this method updates with the trial's progress and
+    /// result.</param>
     /// <param name="mayRun">Whether the archive is up to date, and Jobs may be started.</param>
     public async Task<FolderStep> VerifyAsync(
         ClusterLayout layout, KvArchiveStatus status, ArchiveKeys keys, bool mayRun, CancellationToken token)
@@ -51,6 +54,7 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
                 $"{keys.Secret.Secret} with the private key in its key {RestoreSource.IdentityKey}.");
         }
 
+        // The comparisons are negated so that a trial is also due if the status has no time of an earlier trial.
         DateTime now = clock.GetUtcNow().UtcDateTime;
         bool isDue = known?.Status switch
         {
@@ -71,12 +75,11 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
         string attempt =
             $"{status.TriedAt:s} {status.Timeline} {status.TrialSettings} {layout.Cluster.Status.LastRecovery?.Number}";
         string wait = $"--wait={120 + (2 * layout.Spec.Archive!.IntervalSeconds)}s";
-        V1Job job =
-            Build(layout, attempt, ["verify", wait, .. ArchiverPod.ClusterFlags(layout)]);
+        V1Job job = Build(layout, attempt, ["verify", wait, .. ArchiverPod.ClusterFlags(layout)]);
         SnapshotJob.AddLogin(job.Spec.Template.Spec!, layout);
         FolderOutcome outcome = await _jobs.RunAsync(ArchiverPod.FolderOf(layout), job, cancellationToken);
         status.TrialJob = outcome is { Failure: null, Output: null } ? job.Name() : null;
-        if (outcome.Failure is var (_, reason, cause))
+        if (outcome.Failure is { Reason: var reason, Message: var cause })
         {
             status.TriedAt = now;
             string text = $"The trial restore failed: {cause}";
@@ -85,10 +88,10 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
 
         if (JobResult.Parse<Moment>(outcome.Output) is not { } reached)
         {
-            string doing = outcome.Delay is { } why ? $"The trial restore waits: {why}" : "A trial restore runs.";
+            string progress = outcome.Delay is { } why ? $"The trial restore waits: {why}" : "A trial restore runs.";
             FolderStep waiting = known is { Status: not "Unknown" }
                 ? new(known)
-                : Report(layout, "Unknown", "Checking", doing);
+                : Report(layout, "Unknown", "Checking", progress);
             return waiting with { Recheck = outcome.Recheck };
         }
 
@@ -97,6 +100,7 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
         return Report(layout, "True", "HashMatches", result) with { Finished = outcome.Job };
     }
 
+    /// <summary>Builds the Job of a trial restore.</summary>
     /// <param name="attempt">Distinguishes this Job from earlier Jobs with the same settings.</param>
     private static V1Job Build(ClusterLayout layout, string attempt, string[] command)
     {
@@ -125,10 +129,11 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
         status.TrialJob = null;
     }
 
-    private FolderStep Report(ClusterLayout layout, string truth, string reason, string text) => new(
+    private FolderStep Report(ClusterLayout layout, string status, string reason, string text) => new(
         StatusWriter.Condition(
-            layout.Cluster, ConditionType, new Assessment(truth, reason, text), clock.GetUtcNow().UtcDateTime));
+            layout.Cluster, ConditionType, new Assessment(status, reason, text), clock.GetUtcNow().UtcDateTime));
 
-    /// <summary>The result of <c>archive verify</c>.</summary>
+    /// <summary>The output of <c>kv-node archive verify</c>: the point in the archive that the trial restore has
+    /// reached.</summary>
     private sealed record Moment(int Timeline, long Revision);
 }

@@ -5,29 +5,37 @@ using Kv.Operator.Clusters.Configuration.Times;
 
 namespace Kv.Operator.Backups.Archives;
 
-/// <summary>Compares the keys for which an archive is encrypted with the spec and the identity Secret.</summary>
+/// <summary>Compares the keys for which an archive is encrypted with the recipients in the spec, and with the private
+/// keys in the cluster's identity Secret.</summary>
 internal sealed record ArchiveKeys(DestinationState Target, BackupKeys Secret)
 {
     /// <summary>How often the archiver applies retention.</summary>
     private static readonly TimeSpan TrimInterval = TimeSpan.FromHours(1);
 
-    /// <summary>Whether the Secret cannot decrypt what is archived from now on.</summary>
+    /// <summary>Whether the identity Secret exists but cannot decrypt the files that the archiver writes for the
+    /// present recipients.</summary>
     public bool IsMismatch => Secret.Lack(Target.Recipients);
 
-    /// <summary>Whether the archiver has yet to take a base for the present recipients.</summary>
+    /// <summary>Whether the archive's newest files are still encrypted for earlier recipients, because the archiver has
+    /// not yet taken a base snapshot for the present ones.</summary>
     public bool AwaitsBase(ArchiverReport? report) =>
         report?.Keys?.LastOrDefault(each => each.Timeline == report.Timeline) is { } newest &&
         !newest.Recipients.ToHashSet().SetEquals(Target.Recipients);
 
-    /// <summary>Leaves out the moments whose key was removed from the Secret. A Secret that does not even have the
-    /// present key is reported instead, because it may be meant for something else.</summary>
+    /// <summary>Removes from a report's restorable ranges the moments that cannot be decrypted, because their private
+    /// key is no longer in the identity Secret. If the Secret lacks even the present key, the report stays unchanged
+    /// and that mismatch is reported instead, because the Secret may be meant for something else.</summary>
     public ArchiverReport? Narrow(ArchiverReport? report)
     {
         if (report?.Keys is not { } periods || IsMismatch)
             return report;
-        foreach (IGrouping<int, KeyPeriod> timeline in periods.GroupBy(each => each.Timeline)
-            .Where(timeline => timeline.Any(each => Secret.Lack(each.Recipients))))
+        foreach (IGrouping<int, KeyPeriod> timeline in periods.GroupBy(each => each.Timeline))
         {
+            if (!timeline.Any(each => Secret.Lack(each.Recipients)))
+                continue;
+
+            // The range now begins after the last period that cannot be decrypted. If that is the newest period, the
+            // range has no beginning.
             KeyPeriod? first = timeline.Reverse().TakeWhile(each => !Secret.Lack(each.Recipients)).LastOrDefault();
             if (timeline.Key == report.Timeline)
                 report = report with { From = first?.From, FromRevision = first?.FromRevision };
@@ -38,7 +46,10 @@ internal sealed record ArchiveKeys(DestinationState Target, BackupKeys Secret)
         return report;
     }
 
-    /// <summary>Retention deletes a period once the base that follows it is older than keepFor.</summary>
+    /// <summary>Lists the earlier keys that parts of the archive still need, each with the time until which it is
+    /// needed. Retention deletes a period of the archive once the base snapshot that begins the next period is older
+    /// than keepFor.</summary>
+    /// <returns>Null if the archive needs no earlier key.</returns>
     public KvOldKeyStatus[]? FindOld(IReadOnlyList<KeyPeriod> periods, ArchiveSpec spec) => Secret.FindOld(
         periods.Index(),
         Target.Recipients,

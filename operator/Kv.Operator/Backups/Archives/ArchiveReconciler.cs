@@ -13,12 +13,12 @@ using Kv.Operator.Resources.ToolPods;
 
 namespace Kv.Operator.Backups.Archives;
 
-/// <summary>Runs a cluster's archiver and its trial restores, and reports from when until when the cluster can be
-/// restored. It never deletes anything in the archive, not even when the archive is turned off.</summary>
+/// <summary>Runs a cluster's archiver and its trial restores, and reports the range of time to which the cluster can be
+/// restored. This reconciler never deletes anything in the archive, not even when the archive is turned off.</summary>
 /// <remarks>The archiver has no access to the Kubernetes API, so the operator polls its /status. The restorable range
 /// in that <see cref="ArchiverReport"/> is stored in status.archive, and stays there while the archiver does not
-/// answer. So a short restart of the archiver raises no alert: the condition turns false only once the range's end is
-/// too old.</remarks>
+/// answer. A short restart of the archiver therefore raises no alert: the condition ArchiveReady turns false only once
+/// the end of the range is too old.</remarks>
 public sealed class ArchiveReconciler(
     IKubernetesClient client,
     IArchiverClient archivers,
@@ -29,13 +29,14 @@ public sealed class ArchiveReconciler(
     public const string ConditionType = "ArchiveReady";
 
     private const string Restorable = "The cluster can be restored to any moment that status.archive shows.";
-    private const string GoesOn = "goes on with the old settings, and the old retention.";
+    private const string PredecessorContinues = "goes on with the old settings, and the old retention.";
     private const int TimelinesMax = 16;
 
     private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan WhileStarting = TimeSpan.FromSeconds(2);
 
-    /// <summary>How often status.archive.until advances at most. Each time is a write to the Kubernetes API.</summary>
+    /// <summary>The shortest interval at which status.archive.until normally advances. The interval is limited, because
+    /// each advance is a write to the Kubernetes API.</summary>
     private static readonly TimeSpan UsualReportInterval = TimeSpan.FromSeconds(30);
 
     private readonly ArchiverKeeper _pods = new(client, clock);
@@ -46,13 +47,14 @@ public sealed class ArchiveReconciler(
 
     public void Forget(V1KvCluster cluster) => _working.TryRemove(ObjectKey.Of(cluster), out _);
 
-    /// <summary>A routine pass. While an archiver works, it asks only that archiver, and relies on the cache and on
-    /// what the last full pass has read.</summary>
+    /// <summary>Runs a routine pass. If the last full pass found a working archiver, this pass only asks that archiver
+    /// for its report, and takes everything else from the cache and from that full pass. If anything has changed or is
+    /// wrong, a full pass runs instead.</summary>
     /// <returns>The requeue delay; null for no requeue.</returns>
     public async Task<TimeSpan?> PollAsync(V1KvCluster cached, CancellationToken cancellationToken)
     {
         var layout = new ClusterLayout(cached, defaults);
-        if (_working.TryGetValue(ObjectKey.Of(cached), out WorkingArchiver? known) && StillHolds(known, layout))
+        if (_working.TryGetValue(ObjectKey.Of(cached), out WorkingArchiver? known) && IsStillValid(known, layout))
         {
             ArchiverReport? report = await archivers.AskAsync(known.Address, cancellationToken);
             if (report?.IsWell(cached) == true)
@@ -74,7 +76,7 @@ public sealed class ArchiveReconciler(
         if (layout.IsStandby)
         {
             await StopAsync(layout, cancellationToken);
-            return null; // Its own archive begins when it gets a cluster ID.
+            return null; // A standby's own archive begins only when a promotion gives it a cluster ID.
         }
 
         if (layout.ArchiveDestination is not null && cluster.Status.Archive is null)
@@ -96,7 +98,8 @@ public sealed class ArchiveReconciler(
         ArchiverReport? report =
             string.IsNullOrEmpty(address) ? null : await archivers.AskAsync(address, cancellationToken);
         await _pods.RetirePredecessorAsync(kept, report, cancellationToken);
-        if (kept is { Predecessor: not null, Problem: null } && report is { Problem: { } cause, HasWritten: not true })
+        bool isHandingOver = kept is { Predecessor: not null, Problem: null };
+        if (isHandingOver && report is { Problem: { } cause, HasWritten: not true })
             kept = kept with { Problem = Assessment.Problem("Behind", $"The archiver reports: {cause}.") };
         var keys = new ArchiveKeys(
             await DestinationState.ReadAsync(client, ArchiverPod.FolderOf(layout), cancellationToken),
@@ -111,7 +114,8 @@ public sealed class ArchiveReconciler(
         return pause;
     }
 
-    /// <summary>Ends the archiving of a former source.</summary>
+    /// <summary>Stops the archiver and clears the archive's status, for a cluster that had an archive before it became
+    /// a standby.</summary>
     private async Task StopAsync(ClusterLayout layout, CancellationToken cancellationToken)
     {
         if (layout.Cluster.Status.Archive is null)
@@ -120,7 +124,9 @@ public sealed class ArchiveReconciler(
         await SaveAsync(layout.Cluster, status: null, [], cancellationToken);
     }
 
-    private bool StillHolds(WorkingArchiver known, ClusterLayout layout)
+    /// <summary>Whether the facts that the last full pass read about the archiver can still be used. If the result is
+    /// false, a full pass must run.</summary>
+    private bool IsStillValid(WorkingArchiver known, ClusterLayout layout)
     {
         V1KvCluster cluster = layout.Cluster;
         bool isReady = StatusWriter.ConditionOf(cluster, ConditionType)?.Status == "True";
@@ -129,15 +135,18 @@ public sealed class ArchiveReconciler(
         if (clock.GetUtcNow() >= defaults.Pace.NextRead(layout.Uid, known.ReadAt, Heartbeat))
             return false;
 
-        // A corrected Secret may be the cure.
+        // After a failed trial restore, each pass reads the Secrets again, because the user may have corrected one.
         if (StatusWriter.ConditionOf(cluster, ArchiveJobs.ConditionType)?.Status == "False")
             return false;
 
-        // The end of a rollout changes the archiver's settings, but not the spec.
+        // The pod's template is compared too, because the end of a rollout changes the archiver's settings without
+        // changing the cluster's spec.
         return ArchiverPod.Build(layout).GetAnnotation(Names.TemplateHash) == known.Template;
     }
 
-    /// <summary>Writes what the archiver reports, and advances the trial restore.</summary>
+    /// <summary>Writes the archiver's report into the cluster's status, and starts or follows the trial
+    /// restore.</summary>
+    /// <returns>The requeue delay.</returns>
     private async Task<TimeSpan?> ReportAsync(
         ClusterLayout layout,
         KeptPod kept,
@@ -146,20 +155,27 @@ public sealed class ArchiveReconciler(
         CancellationToken cancellationToken)
     {
         V1KvCluster cluster = layout.Cluster;
-        ArchiverReport? ofPredecessor = await AskPredecessorAsync(layout, kept, cancellationToken);
-        KvArchiveStatus status = Merge(Rebind(cluster, report, keys), keys.Narrow(ofPredecessor ?? report));
-        RecordSourceNotice(cluster, status, ofPredecessor ?? report);
+
+        // 1. Work out which range can be restored, and whether the archive is ready.
+        ArchiverReport? predecessorReport = await AskPredecessorAsync(layout, kept, cancellationToken);
+        ArchiverReport? writerReport = predecessorReport ?? report;
+        KvArchiveStatus status = CopyStoredStatus(cluster, report, keys);
+        status = ApplyReportedRange(status, keys.Narrow(writerReport));
+        RecordSourceNotice(cluster, status, writerReport);
         Assessment assessment = Assess(cluster, report, kept.Problem, status.Until);
         if (assessment.IsTrue)
-            assessment = Qualify(assessment.Message, status, keys, report?.RetentionStall);
+            assessment = RefineReady(assessment.Message, status, keys, report?.RetentionStall);
         else if (kept is { Predecessor: { } earlier, Problem: not null })
-            assessment = assessment with { Message = $"{assessment.Message} {earlier.Name()} {GoesOn}" };
+            assessment = assessment with { Message = $"{assessment.Message} {earlier.Name()} {PredecessorContinues}" };
 
+        // 2. Start or follow the trial restore, which compares the archive with the running cluster.
         bool storesLog = assessment.IsTrue || assessment.Reason is "UpkeepFailing" or "ClocksDiffer";
         bool isUpToDate = storesLog && !keys.AwaitsBase(report);
-        bool serves = !layout.IsAsleep && cluster.Status is { Recovery: null, QuorumLostSince: null };
-        bool mayTry = isUpToDate && serves && cluster.Spec.Paused != true;
-        FolderStep trial = await _jobs.VerifyAsync(layout, status, keys, mayTry, cancellationToken);
+        bool isServing = !layout.IsAsleep && cluster.Status is { Recovery: null, QuorumLostSince: null };
+        bool mayRunTrial = isUpToDate && isServing && cluster.Spec.Paused != true;
+        FolderStep trial = await _jobs.VerifyAsync(layout, status, keys, mayRunTrial, cancellationToken);
+
+        // 3. Save the status. Events and the deletion of a finished Job follow only once the status is stored.
         V1Condition? ready = layout.IsAsleep
             ? null
             : StatusWriter.Condition(cluster, ConditionType, assessment.Shorten(), clock.GetUtcNow().UtcDateTime);
@@ -170,14 +186,26 @@ public sealed class ArchiveReconciler(
         PublishGap(cluster, status);
         if (trial.Finished is { } job)
             await client.DeleteAsync(job, "Background", cancellationToken);
-        bool isHandingOver = kept is { Current: not null, Predecessor: not null, Problem: null };
-        bool isStarting = assessment.Reason == "Starting" && !layout.IsAsleep;
-        TimeSpan usual = assessment.IsTrue ? defaults.Pace.BetweenPolls(Heartbeat) : Heartbeat;
-        TimeSpan pause = isStarting || isHandingOver ? WhileStarting : usual;
+
+        TimeSpan pause = PollDelayOf(layout, kept, assessment);
         return trial.Recheck < pause ? trial.Recheck : pause;
     }
 
-    /// <summary>While its successor fails, only the earlier archiver knows where the archive ends.</summary>
+    /// <summary>Returns how long to wait before polling the archiver again. The delay is short while an archiver starts
+    /// or takes over from its predecessor.</summary>
+    private TimeSpan PollDelayOf(ClusterLayout layout, KeptPod kept, Assessment assessment)
+    {
+        bool isHandingOver = kept is { Current: not null, Predecessor: not null, Problem: null };
+        bool isStarting = assessment.Reason == "Starting" && !layout.IsAsleep;
+        if (isStarting || isHandingOver)
+            return WhileStarting;
+        return assessment.IsTrue ? defaults.Pace.BetweenPolls(Heartbeat) : Heartbeat;
+    }
+
+    /// <summary>Asks the archiver with the old settings for its report while the archiver with the new settings has a
+    /// problem, because only the old archiver then knows where the archive ends.</summary>
+    /// <returns>Null if there is no such old archiver, if it may write to another archive, or if it does not
+    /// answer.</returns>
     private async Task<ArchiverReport?> AskPredecessorAsync(ClusterLayout layout, KeptPod kept, CancellationToken token)
     {
         if (kept is not { Predecessor: { } earlier, Problem: not null })
@@ -186,19 +214,22 @@ public sealed class ArchiveReconciler(
         return isSameArchive ? await archivers.AskAsync(earlier.Status.PodIP, token) : null;
     }
 
-    /// <summary>Copies the stored status, without what it says about another destination.</summary>
-    private static KvArchiveStatus Rebind(V1KvCluster cluster, ArchiverReport? report, ArchiveKeys keys)
+    /// <summary>Returns a copy of the stored status.archive that fits the present settings. If the destination has
+    /// changed, the copy drops the facts about the earlier destination.</summary>
+    private static KvArchiveStatus CopyStoredStatus(V1KvCluster cluster, ArchiverReport? report, ArchiveKeys keys)
     {
         KvArchiveStatus status = KubernetesJson.Clone(cluster.Status.Archive!);
         status.Destination ??= keys.Target.Place;
         status.ReportedSettings ??= keys.Target.Hash;
 
-        // During a restore, an archiver with earlier settings is not replaced.
+        // The cluster has no ID during a restore. An archiver with earlier settings is not replaced during that time,
+        // so its report says nothing about the present settings.
         if (cluster.Status.ClusterId is null)
             return status;
         if (status.Destination != keys.Target.Place)
         {
-            // UntilRevision stays, because a restore must not go below any revision that the cluster has had.
+            // UntilRevision is kept although the destination has changed, because a restore must begin above every
+            // revision that the cluster has had.
             (status.From, status.FromRevision, status.Until, status.VerifiedAt) = (null, null, null, null);
             (status.Destination, status.EarlierTimelines, status.OldKeys) = (keys.Target.Place, null, null);
         }
@@ -210,7 +241,10 @@ public sealed class ArchiveReconciler(
         return status;
     }
 
-    private static Assessment Qualify(string message, KvArchiveStatus status, ArchiveKeys keys, RetentionStall? stall)
+    /// <summary>Refines the assessment of an archive that is up to date. The result also says if no archiver has
+    /// reported with the present settings, if a restore lacks a key, or if retention is stalled.</summary>
+    private static Assessment RefineReady(
+        string message, KvArchiveStatus status, ArchiveKeys keys, RetentionStall? stall)
     {
         if (status.ReportedSettings != keys.Target.Hash)
         {
@@ -230,11 +264,15 @@ public sealed class ArchiveReconciler(
             : Assessment.True(RetentionStall.Reason, $"{stall.Describe()} {message}");
     }
 
-    private KvArchiveStatus Merge(KvArchiveStatus status, ArchiverReport? report)
+    /// <summary>Copies the restorable range from an archiver's report into the status, and returns that status. Without
+    /// a reported range, the status stays as it is.</summary>
+    private KvArchiveStatus ApplyReportedRange(KvArchiveStatus status, ArchiverReport? report)
     {
         if (report is not { Until: { } until })
             return status;
 
+        // The stored end normally advances only once per ReportInterval, to limit the writes to the Kubernetes API. It
+        // advances at once if the old value would be wrong, or if a replaced cluster waits for it before it stops.
         bool isRecent = (clock.GetUtcNow().UtcDateTime - status.Until)?.Duration() < ReportInterval;
         bool endsAfterStart = status.Until > Ceiling(report.From) && !(status.UntilRevision < report.FromRevision);
         bool isAwaited = report.ReplacedBy is not null && report.UntilRevision != status.UntilRevision;
@@ -256,13 +294,15 @@ public sealed class ArchiveReconciler(
         return status;
     }
 
-    /// <summary>Times in the status have whole seconds. A range is rounded inward, so that both ends are restorable.
-    /// If that leaves no second, only its revisions can be named.</summary>
+    /// <summary>Returns the start of a restorable range as the status shows it. Times in the status have whole seconds,
+    /// so the start is rounded up and the end is rounded down, which keeps both restorable. If the rounded start is
+    /// after the end, the time is null and only the revision names the start.</summary>
     private static (DateTime? Time, long? Revision) StartOf(
         DateTime? from, long? fromRevision, DateTime? until, long? untilRevision)
     {
+        // The range is empty until the archive's log has a time mark after the first base snapshot.
         if (fromRevision > untilRevision)
-            return (null, null); // The log has no mark after the first base.
+            return (null, null);
         return (Ceiling(from) <= until ? Ceiling(from) : null, fromRevision);
     }
 
@@ -270,7 +310,9 @@ public sealed class ArchiveReconciler(
 
     private static DateTime? Ceiling(DateTime? time) => time is { } known ? Floor(known).AddSeconds(1) : null;
 
-    /// <summary>An archiver looks for the mark even before a member has answered it.</summary>
+    /// <summary>Records in the status whether the archiver has found a source notice, the file with which a promoted
+    /// standby says that it has replaced this cluster. A report without a cluster ID counts too, because an archiver
+    /// looks for the notice even before a member has answered it.</summary>
     private void RecordSourceNotice(V1KvCluster cluster, KvArchiveStatus status, ArchiverReport? report)
     {
         bool isOfAnother = report?.ClusterId is { } id && id != cluster.Status.ClusterId;
@@ -281,16 +323,24 @@ public sealed class ArchiveReconciler(
         status.ReplacedBy = report.ReplacedBy;
     }
 
-    private Assessment Assess(V1KvCluster cluster, ArchiverReport? report, Assessment? ofPod, DateTime? until)
+    /// <summary>Assesses whether the archive is up to date, for the condition ArchiveReady.</summary>
+    /// <param name="report">The archiver's report; null if no archiver has answered.</param>
+    /// <param name="podProblem">Why no archiver runs with the present settings; null if no such problem is
+    /// known.</param>
+    /// <param name="until">The end of the restorable range; null if nothing is archived yet.</param>
+    private Assessment Assess(V1KvCluster cluster, ArchiverReport? report, Assessment? podProblem, DateTime? until)
     {
-        // An idle archiver stores a segment every six intervals.
+        // An archiver of an idle cluster stores a log segment only every six intervals, so the archive's end may be
+        // that old, plus the delay with which the status follows.
         TimeSpan limit = TimeSpan.FromSeconds(6 * cluster.Spec.Archive!.IntervalSeconds) + (2 * ReportInterval);
         bool isRecent = clock.GetUtcNow().UtcDateTime - until <= limit;
         string known = until is null ? "Nothing is archived yet." : $"The archive ends at {until:u}.";
         Assessment NotReady(string reason, string cause) => Assessment.False(reason, $"{known} {cause}");
 
-        if (ofPod is not null)
-            return NotReady(ofPod.Reason, ofPod.Message);
+        if (podProblem is not null)
+            return NotReady(podProblem.Reason, podProblem.Message);
+
+        // An archiver that stops answering must not clear a problem that was already reported.
         V1Condition? before = StatusWriter.ConditionOf(cluster, ConditionType);
         if (report is null && isRecent && before?.Status == "False")
             return Assessment.False(before.Reason, before.Message);
@@ -314,6 +364,7 @@ public sealed class ArchiveReconciler(
         };
     }
 
+    /// <summary>Publishes a warning if the archive has a new gap, or has lost files at its beginning.</summary>
     private void PublishGap(V1KvCluster cluster, KvArchiveStatus status)
     {
         KvArchiveStatus? before = cluster.Status?.Archive;
@@ -331,29 +382,35 @@ public sealed class ArchiveReconciler(
         }
     }
 
-    /// <summary>Retention keeps a base from before its period, so it never moves the beginning into that.</summary>
+    /// <summary>Whether the archive's beginning has moved later than retention can explain, which means that files or
+    /// their key are lost. Retention keeps a base snapshot from before the period <paramref name="keepFor"/>, so it
+    /// never moves the beginning into that period.</summary>
     private bool HasLostItsBeginning(KvArchiveStatus before, KvArchiveStatus status, string? keepFor)
     {
         bool hasMoved = (before.Destination, before.Timeline) == (status.Destination, status.Timeline) &&
             BeginningOf(status) > before.From;
-        TimeSpan? reach = clock.GetUtcNow().UtcDateTime - BeginningOf(status);
-        return hasMoved && reach + UsualReportInterval < DurationText.Parse(keepFor); // Clocks may differ a little.
+        TimeSpan? restorableAge = clock.GetUtcNow().UtcDateTime - BeginningOf(status);
+
+        // The added interval is a tolerance, because the clocks of the operator and the archiver may differ a little.
+        return hasMoved && restorableAge + UsualReportInterval < DurationText.Parse(keepFor);
     }
 
-    // A range that is empty, or shorter than a second, has only its end.
+    /// <summary>Returns when the restorable range begins. A range that is empty or shorter than a second has no start
+    /// in the status, so its end is used.</summary>
     private static DateTime? BeginningOf(KvArchiveStatus status) => status.From ?? status.Until;
 
     private Task SaveAsync(
-        V1KvCluster cluster, KvArchiveStatus? status, V1Condition?[] own, CancellationToken cancellationToken) =>
+        V1KvCluster cluster, KvArchiveStatus? status, V1Condition?[] conditions, CancellationToken cancellationToken) =>
         StatusWriter.SaveAsync(
             client,
             cluster,
             whole => whole.Archive = status,
             condition => condition.Type is ConditionType or ArchiveJobs.ConditionType,
-            own,
+            conditions,
             cancellationToken);
 
-    /// <summary>What a full pass has read about an archiver that works.</summary>
+    /// <summary>The facts that a full pass has read about a working archiver. Routine passes reuse them, so that they
+    /// need no request to the API server.</summary>
     private sealed record WorkingArchiver(
         string ClusterUid, string Address, string? Template, ArchiveKeys Keys, DateTimeOffset ReadAt);
 }

@@ -10,12 +10,13 @@ using Kv.Operator.Resources.ToolPods;
 
 namespace Kv.Operator.Backups.Archives;
 
-/// <summary>Decides which archiver a cluster needs, if any, and when the previous one may stop.</summary>
+/// <summary>Decides which archiver pod a cluster needs, if any, and when the pod with earlier settings may
+/// stop.</summary>
 internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider clock)
 {
     /// <summary>Pod annotation with a short hash of the bucket's credentials. The archiver reads them only at startup,
     /// so the pod is replaced when the hash changes.</summary>
-    private const string BucketKey = "kvoperator.io/credentials-hash";
+    private const string CredentialsHash = "kvoperator.io/credentials-hash";
 
     private static readonly TimeSpan FirstAnswerMax = TimeSpan.FromSeconds(20);
 
@@ -40,14 +41,16 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
     public Task StopAsync(ClusterLayout layout, CancellationToken token) =>
         _pods.StopAsync(layout, ArchiverPod.LabelOf(layout), token);
 
-    /// <summary>Stops the earlier archiver as soon as the current one has written. An image that does not report that
-    /// need only have opened the archive.</summary>
+    /// <summary>Deletes the archiver with earlier settings as soon as the current archiver has written to the archive.
+    /// If the current archiver's image is too old to report writes, it is enough that it has opened the
+    /// archive.</summary>
     public async Task RetirePredecessorAsync(KeptPod kept, ArchiverReport? report, CancellationToken token)
     {
         if (kept is not { Current: { } current, Predecessor: { } predecessor })
             return;
 
-        // A successor that the operator cannot reach probably writes too.
+        // If the current archiver runs but has not answered for a while, the operator probably just cannot reach it, so
+        // it is assumed to write to the archive too.
         DateTime? runningSince = ToolPodHealth.RunningSince(current, ArchiverPod.Container);
         bool isSilent = report is null && clock.GetUtcNow().UtcDateTime - runningSince > FirstAnswerMax;
         if (report is { Until: not null, HasWritten: not false } || isSilent)
@@ -57,49 +60,61 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
     private async Task<WantedPod> DescribeAsync(ClusterLayout layout, V1Pod[] pods, CancellationToken token)
     {
         V1Pod pod = ArchiverPod.Build(layout);
-        V1Secret? key = await FindKeyAsync(layout, token);
-        if (key is not null)
-            pod.SetAnnotation(BucketKey, key.Fingerprint());
+        V1Secret? credentials = await FindCredentialsAsync(layout, token);
+        if (credentials is not null)
+            pod.SetAnnotation(CredentialsHash, credentials.Fingerprint());
 
-        // The scratch space is not part of the template's hash, so it restarts no archiver.
+        // The request for scratch space is not part of the template's hash, so a change of that request restarts no
+        // archiver.
         long scratchBytes = pods.Any(each => LacksScratch(each, layout)) ? 0 : ScratchOf(layout);
         return new WantedPod(pod, "spec.archive.resources")
         {
             FindProblemAsync = () => new SnapshotPrerequisites(client).FindAsync(ArchiverPod.FolderOf(layout), token),
             Resources = JobResources.WithScratch([pod.Spec.Containers[0].Resources], scratchBytes),
-            IsUnfit = other => HasOldKey(other, key, layout) || LacksScratch(other, layout),
+            IsUnfit = other => HasOldCredentials(other, credentials, layout) || LacksScratch(other, layout),
 
-            // A restore from a base for new keys must meet no later segment that needs the old ones.
+            // The old and the new archiver may overlap only if they encrypt for the same keys. Otherwise a restore that
+            // starts from a snapshot for the new keys could meet a later log segment that needs the old keys.
             MayRunBeside = other => ArchiverPod.RecipientsOf(other) == ArchiverPod.RecipientsOf(pod),
         };
     }
 
-    // Operators before 10.4.0 salted the hash with the cluster's UID.
-    private static bool HasOldKey(V1Pod pod, V1Secret? key, ClusterLayout layout) =>
-        key is not null && pod.GetAnnotation(BucketKey) is { } held &&
-        held != key.Fingerprint() && held != key.Fingerprint(layout.Uid);
+    /// <summary>Whether an archiver pod was started with other bucket credentials than the Secret holds now. Two forms
+    /// of the hash are accepted, because operators before 10.4.0 salted it with the cluster's UID.</summary>
+    private static bool HasOldCredentials(V1Pod pod, V1Secret? credentials, ClusterLayout layout)
+    {
+        if (credentials is null || pod.GetAnnotation(CredentialsHash) is not { } hashInPod)
+            return false;
+        return hashInPod != credentials.Fingerprint() && hashInPod != credentials.Fingerprint(layout.Uid);
+    }
 
-    /// <summary>Whether no node has the scratch space that the operator added. An archiver without it is better than
-    /// none.</summary>
+    /// <summary>Whether an archiver pod cannot be scheduled because no node has the scratch space that the operator
+    /// requested for it. The next pod then omits that request, because an archiver without reserved scratch space is
+    /// better than no archiver.</summary>
     private static bool LacksScratch(V1Pod pod, ClusterLayout layout)
     {
         V1PodCondition? scheduled = pod.Status.Conditions?.FirstOrDefault(each => each.Type == "PodScheduled");
         if (scheduled?.Message?.Contains(JobResources.Ephemeral, StringComparison.Ordinal) != true)
             return false;
 
-        // A request from the user or from a LimitRange would come back with the next pod.
-        V1ResourceRequirements own = layout.Working.Spec.Archive?.Resources ?? new();
-        long added = ScratchOf(layout) >> 20 << 20;
-        return JobResources.WithScratch([own], added).Length > 1 && pod.Spec.Containers.Any(container =>
+        // Only a request that the operator added counts. A request from the user or from a LimitRange would also be in
+        // the next pod, so replacing the pod would not help.
+        V1ResourceRequirements configured = layout.Working.Spec.Archive?.Resources ?? new();
+        long addedBytes = ScratchOf(layout) >> 20 << 20; // The request is rounded down to whole MiB.
+        bool operatorAddsScratch = JobResources.WithScratch([configured], addedBytes).Length > 1;
+        return operatorAddsScratch && pod.Spec.Containers.Any(container =>
             container.Resources?.Requests?.TryGetValue(JobResources.Ephemeral, out var amount) == true &&
-            amount.ToInt64() == added);
+            amount.ToInt64() == addedBytes);
     }
 
-    // The pod outlives the database's present size, so its scratch space follows the quota.
+    /// <summary>Returns the bytes of scratch space for the archiver. The amount follows the storage quota and not the
+    /// database's present size, because the database can grow while the pod runs.</summary>
     private static long ScratchOf(ClusterLayout layout) => JobResources.ScratchForHash(layout.Working.QuotaBytes);
 
-    /// <returns>Null without usable credentials, so that a deleted Secret does not stop a working archiver.</returns>
-    private async Task<V1Secret?> FindKeyAsync(ClusterLayout layout, CancellationToken cancellationToken)
+    /// <summary>Reads the Secret with the credentials of the archive's bucket.</summary>
+    /// <returns>Null if the destination names no Secret, or if the Secret is missing or incomplete. The running
+    /// archiver is then not replaced, so a deleted Secret does not stop a working archiver.</returns>
+    private async Task<V1Secret?> FindCredentialsAsync(ClusterLayout layout, CancellationToken cancellationToken)
     {
         var access = StoreAccess.Of(layout.ArchiveDestination!);
         V1Secret? secret = access.Secret is { } name
@@ -108,7 +123,8 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
         return secret is not null && access.MissingKeys(secret).Count == 0 ? secret : null;
     }
 
-    // After the members have stopped, the archiver gets two intervals to upload the entries that it has read.
+    /// <summary>Whether the cluster has been hibernated for long enough to stop its archiver. After the members have
+    /// stopped, the archiver gets two intervals to upload the log entries that it has already read.</summary>
     private bool HasSlept(ClusterLayout layout) =>
         layout.Cluster.Status?.Hibernation is { Step: nameof(HibernationStep.Asleep), Since: { } since } &&
         (clock.GetUtcNow().UtcDateTime - since).TotalSeconds > 2 * layout.Spec.Archive!.IntervalSeconds;

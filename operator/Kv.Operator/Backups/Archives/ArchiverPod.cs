@@ -20,18 +20,22 @@ public static class ArchiverPod
 
     public const string Container = "archiver";
 
-    /// <summary>95 years.</summary>
+    /// <summary>The longest duration that the operator passes to the archiver, about 95 years. As a retention period,
+    /// it means that nothing is deleted.</summary>
     private static readonly TimeSpan Longest = TimeSpan.FromMinutes(50_000_000);
 
+    /// <summary>The archiver's flags that only set timing and limits, and so do not change which archive it
+    /// writes.</summary>
     private static readonly string[] PaceFlags = ["--interval", "--keep-for", "--base-interval", "--held-log-bytes"];
 
-    /// <summary>The cluster must have an ID and an archive.</summary>
+    /// <summary>Builds the archiver's pod. The cluster must have a cluster ID, and its spec must configure an
+    /// archive.</summary>
     public static V1Pod Build(ClusterLayout layout)
     {
         layout = layout.Working;
         V1PodTemplateSpec template = FolderOf(layout).LongLivedPod(LabelOf(layout), Container, Arguments(layout));
         SnapshotJob.AddLogin(template.Spec, layout);
-        template.Spec.TerminationGracePeriodSeconds = 15; // for the last write
+        template.Spec.TerminationGracePeriodSeconds = 15; // The archiver needs this time for its last upload.
         template.Spec.Containers[0].Resources = layout.Spec.Archive?.Resources ?? DefaultResources(layout);
 
         V1Pod pod = ToolPod.Of(layout, template);
@@ -41,7 +45,8 @@ public static class ArchiverPod
 
     internal static ToolLabel LabelOf(ClusterLayout layout) => new(Label, layout.Name);
 
-    /// <summary>The flag that names the keys for which the pod encrypts; null if it writes plain files.</summary>
+    /// <summary>Returns the archiver pod's flag that names the public keys for which it encrypts, or null if the pod
+    /// writes unencrypted files.</summary>
     internal static string? RecipientsOf(V1Pod pod) =>
         FlagsOf(pod).FirstOrDefault(flag => flag.StartsWith("--recipient=", StringComparison.Ordinal));
 
@@ -55,7 +60,8 @@ public static class ArchiverPod
     internal static BackupFolder FolderOf(ClusterLayout layout) =>
         new(layout, layout.ArchiveDestination!) { ServiceAccountName = layout.Spec.Archive!.ServiceAccountName };
 
-    /// <summary>The flags that name the running cluster.</summary>
+    /// <summary>Returns the flags that give a kv-node command the cluster's client address and its cluster
+    /// ID.</summary>
     internal static string[] ClusterFlags(ClusterLayout layout) =>
     [
         $"--endpoints={layout.ClientScheme}://{layout.ClientService}.{layout.Namespace}.svc." +
@@ -84,13 +90,15 @@ public static class ArchiverPod
             $"--listen={layout.ListenAddress}:{ClusterLayout.MetricsPort}",
             $"--scratch={SnapshotJob.ScratchFolder}",
 
-            // Exiting restarts the container, which is the only way to load a changed Secret into its environment.
+            // An archiver that keeps failing exits, so that its container restarts. A restart is the only way to load a
+            // changed Secret into the container's environment.
             "--exit-after-failing=5m",
             .. SnapshotJob.EncodingFlags(layout.ArchiveDestination!),
         ];
     }
 
-    // The defaults follow the members' resources: if a ResourceQuota requires a CPU limit, the members have one too.
+    /// <summary>Returns the archiver's resources if the spec sets none. They are derived from the members' resources,
+    /// because if a ResourceQuota requires a CPU limit, the members have such a limit too.</summary>
     private static V1ResourceRequirements DefaultResources(ClusterLayout layout)
     {
         V1ResourceRequirements resources = JobResources.DefaultsFor(layout.Spec.Resources)[0];

@@ -6,12 +6,14 @@ namespace Kv.Operator.Backups.Archives;
 /// used.</summary>
 public interface IArchiverClient
 {
+    /// <summary>Asks the archiver pod at this IP address for its status.</summary>
     /// <returns>Null if the archiver does not respond with a valid report.</returns>
     Task<ArchiverReport?> AskAsync(string address, CancellationToken cancellationToken);
 }
 
 public interface IStandbyClient
 {
+    /// <summary>Asks the standby pod at this IP address for its status.</summary>
     /// <returns>Null if the standby's pod does not respond with a valid report.</returns>
     Task<StandbyStatus?> AskStandbyAsync(string address, CancellationToken cancellationToken);
 }
@@ -32,39 +34,46 @@ public sealed record ArchiverReport
 
     public long? UntilRevision { get; init; }
 
-    /// <summary>All timelines that can be restored; null if the image does not report them.</summary>
+    /// <summary>All timelines (unbroken runs of the log) that can be restored; null if the archiver's image is too old
+    /// to report them.</summary>
     public IReadOnlyList<KvTimelineStatus>? Timelines { get; init; }
 
-    /// <summary>Oldest first; null if the image does not report them.</summary>
+    /// <summary>The periods of the archive with the keys for which each is encrypted, oldest first; null if the
+    /// archiver's image is too old to report them.</summary>
     public IReadOnlyList<KeyPeriod>? Keys { get; init; }
 
     public DateTime? GapEnded { get; init; }
 
-    /// <summary>Whether this archiver has shown that it can write; null if the image does not report that.</summary>
+    /// <summary>Whether this archiver has shown that it can write to the archive; null if its image is too old to
+    /// report that.</summary>
     public bool? HasWritten { get; init; }
 
     public string? Problem { get; init; }
 
     public string? UpkeepProblem { get; init; }
 
-    /// <summary>Null while retention makes progress, and if the image does not report that.</summary>
+    /// <summary>Why retention cannot delete old files; null while retention makes progress, and if the archiver's image
+    /// is too old to report a stall.</summary>
     public RetentionStall? RetentionStall { get; init; }
 
     public string? ClockProblem { get; init; }
 
-    /// <summary>Null until the archiver has looked for the mark.</summary>
+    /// <summary>Whether the archive holds a source notice, the file with which a promoted standby says that it has
+    /// replaced this cluster. The value is null until the archiver has looked for that file.</summary>
     public bool? Replaced { get; init; }
 
-    /// <summary>The ID of the cluster that has taken over. Null for the mark of an earlier release, and for one that
+    /// <summary>The ID of the promoted standby that has replaced this cluster, from the notice that the standby wrote
+    /// into the archive. The value is null without a notice, for a notice of an earlier release, and for a notice that
     /// was not signed with the archive's key.</summary>
     public string? ReplacedBy { get; init; }
 
-    /// <summary>Whether the archiver archives this cluster, and knows of no problem.</summary>
+    /// <summary>Whether the archiver archives this cluster's log, and reports no problem.</summary>
     public bool IsWell(V1KvCluster cluster) => ClusterId == cluster.Status.ClusterId &&
         this is { Until: not null, Problem: null, UpkeepProblem: null, ClockProblem: null };
 }
 
-/// <summary>A part of a timeline that is encrypted for the same keys.</summary>
-/// <param name="Recipients">Empty for plain files, and if the base does not name them.</param>
-/// <param name="From">The first moment that needs no earlier period.</param>
+/// <summary>A part of an archive's timeline whose files are all encrypted for the same keys.</summary>
+/// <param name="Recipients">The public keys. The list is empty for unencrypted files, and if the snapshot that begins
+/// the period does not name its keys.</param>
+/// <param name="From">The first moment that can be restored without a file of an earlier period.</param>
 public sealed record KeyPeriod(int Timeline, IList<string> Recipients, DateTime From, long FromRevision);

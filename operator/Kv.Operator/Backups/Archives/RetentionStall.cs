@@ -1,14 +1,14 @@
 namespace Kv.Operator.Backups.Archives;
 
-/// <summary>An archiver's report that retention frees no log. Every moment can still be restored, so ArchiveReady
-/// stays true, and only its reason changes.</summary>
-/// <param name="Cause">Hold, LongLock or DamagedBase. It is a string, because a later archiver may know more causes.
-/// </param>
-/// <param name="File">The URL of a file that is in the way.</param>
-/// <param name="LockedUntil">Null unless the file has a lock whose end the bucket reveals.</param>
+/// <summary>An archiver's report that retention cannot delete old log files. Every moment can still be restored, so the
+/// condition ArchiveReady stays true, and only its reason changes.</summary>
+/// <param name="Cause">Hold, LongLock or DamagedBase. The cause is a string and not an enum, because a later archiver
+/// may know more causes.</param>
+/// <param name="File">The URL of a file that blocks retention.</param>
+/// <param name="LockedUntil">When the file's lock ends; null if it has no lock, or if the bucket does not say.</param>
 public sealed record RetentionStall(string? Cause, string? File, DateTime? LockedUntil = null)
 {
-    /// <summary>The reason of the condition, and of the event.</summary>
+    /// <summary>The reason of the ArchiveReady condition and of the warning event while retention is stalled.</summary>
     public const string Reason = "RetentionStalled";
 
     public string Describe() => "Retention makes no progress, so the archive grows. " + (Cause, LockedUntil) switch
