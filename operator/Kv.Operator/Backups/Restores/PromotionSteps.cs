@@ -8,9 +8,11 @@ using Kv.Operator.Sites.Sealing;
 
 namespace Kv.Operator.Backups.Restores;
 
-/// <summary>The steps of a KvRestore that promotes a standby. Its data is prepared already, so only a switchover's
-/// trials precede the plan. It leaves AwaitingConfirmation in one write of its status, which either commits it
-/// (Switching) or shows the key of its seal. The planner begins only a committed promotion.</summary>
+/// <summary>Decides the steps of a KvRestore that promotes a standby. The standby already has its data, so nothing is
+/// prepared. Only a switchover first waits for trials, which check that the site can run the members and write an
+/// archive. The KvRestore leaves AwaitingConfirmation in a single write of its status. That write either commits the
+/// promotion (phase Switching), or ends it and shows the key that lifts the source seal. The planner begins only a
+/// committed promotion.</summary>
 internal static class PromotionSteps
 {
     public const string Following = nameof(Following);
@@ -23,9 +25,11 @@ internal static class PromotionSteps
 
     private const string NotReady = "The standby is not ready for a switchover.";
 
-    /// <summary>How long a switchover waits for its trials. An autoscaler may have to add a node.</summary>
+    /// <summary>How long a switchover waits for the trials of the standby's site, such as scheduling a pod for each
+    /// member. The time allows for an autoscaler to add a node.</summary>
     private static readonly TimeSpan TrialsMax = TimeSpan.FromMinutes(5);
 
+    /// <summary>Returns the message that says why the standby cannot be promoted, or null if it can.</summary>
     public static string? WhyRefused(RestoreContext context)
     {
         V1KvCluster cluster = context.Layout.Cluster;
@@ -34,14 +38,15 @@ internal static class PromotionSteps
         if (cluster.Status.Standby is not { Revision: not null } standby || StandbyRules.VolumeOf(context.View) is null)
             return $"The standby has no data yet. {MessageOf(context, Following)}";
 
-        // Only the promotion itself can add the operator's login to the data. All else can be corrected afterwards.
-        if (StatusWriter.ConditionOf(cluster, Promotable) is { Reason: LoginMissing } lack)
-            return $"The operator could not manage the promoted cluster. {lack.Message}";
+        // A missing operator login refuses every kind of promotion, because only the promotion itself can add that
+        // login to the data. The other problems that Promotable reports can be corrected afterwards.
+        if (StatusWriter.ConditionOf(cluster, Promotable) is { Reason: LoginMissing } loginProblem)
+            return $"The operator could not manage the promoted cluster. {loginProblem.Message}";
         if (context.From.Standby!.Mode != PromotionMode.Switchover)
             return context.From.Standby.Mode is null ? "spec.from.standby.mode is not set." : null;
-        if (!Holds(context, Following))
+        if (!IsConditionTrue(context, Following))
             return $"{NotReady} {MessageOf(context, Following)}";
-        if (!Holds(context, Promotable) && !MayAwaitTrials(context))
+        if (!IsConditionTrue(context, Promotable) && !MayAwaitTrials(context))
             return $"{NotReady} {MessageOf(context, Promotable)}";
         if (standby.SourceRelease is null)
             return "A source before release 10.4.0 cannot be sealed. Upgrade it first.";
@@ -50,16 +55,17 @@ internal static class PromotionSteps
             : "A switchover keeps the revision. Remove spec.newRevision.";
     }
 
-    /// <summary>Nodes and buckets change, so a switchover relies only on trials that have run for it. They run again
-    /// once the cluster's status names its KvRestore.</summary>
-    /// <returns>Null if the promotion may get its plan.</returns>
+    /// <summary>Makes a switchover wait until the standby's site has passed its trials again. Nodes and buckets change,
+    /// so a switchover relies only on trials that were run for it. The trials start again once the cluster's status
+    /// names the switchover's KvRestore.</summary>
+    /// <returns>The step that reports the wait; null if the promotion may get its plan.</returns>
     public static RestoreStep? AwaitTrials(RestoreContext context)
     {
         if (context.From.Standby!.Mode != PromotionMode.Switchover)
             return null;
         if (context.Layout.Cluster.Status.Standby?.RestoreUid != context.Restore.Uid())
             return new RestoreStep(RestorePhase.Preparing, TrialsBegin);
-        return Holds(context, Promotable)
+        return IsConditionTrue(context, Promotable)
             ? null
             : new RestoreStep(RestorePhase.Preparing, MessageOf(context, Promotable));
     }
@@ -68,14 +74,14 @@ internal static class PromotionSteps
     {
         KvStandbyStatus standby = context.Layout.Cluster.Status.Standby!;
         KvRestoreBasis basis = RestoreAdmission.BasisOf(context, member, standby.Revision, standby.AsOf);
-        string needs = MessageOf(context, Promotable);
+        string promotableMessage = MessageOf(context, Promotable);
         if (SealRequest.IdOf(context.Restore) is { } seal)
         {
             basis.NewRevision = null;
             RestoreStep step = RestorePlans.Offer(
                 context,
                 $"The cluster {standby.SourceId} will stop all changes. The standby takes over once it matches that " +
-                $"seal, with all revisions, leases and users. {DescribeStart(context.Layout)} {needs}",
+                $"seal, with all revisions, leases and users. {DescribeStart(context.Layout)} {promotableMessage}",
                 revision: null,
                 basis);
             long expiry = (context.View.Now + RestoreChecks.PlanLife).ToUnixTimeSeconds();
@@ -83,29 +89,26 @@ internal static class PromotionSteps
             return step;
         }
 
-        string risk = context.From.Standby!.Mode == PromotionMode.Drill
-            ? "This is a drill, which leaves the source alone. This cluster stops following it for good, so use a " +
-                "second standby. Keep the source's clients away from it."
-            : "Later writes that it has not replayed will be lost, even acknowledged ones, and their locks can be " +
-                "granted again. The source stops only once it reads the mark in its archive, so keep clients away " +
-                "from it. " +
-                (Holds(context, Following) ? "It may still be running: prefer a switchover." : "");
+        string risk = DescribeRisk(context);
         return RestorePlans.Offer(
             context,
             $"The standby has the cluster {standby.SourceId} at least up to revision {standby.Revision}" +
             $"{(standby.AsOf is { } time ? $", as of {time:u}" : "")}. {risk.TrimEnd()} " +
-            $"{MessageOf(context, Following)} {needs}",
+            $"{MessageOf(context, Following)} {promotableMessage}",
             standby.Revision,
             basis);
     }
 
-    /// <summary>The next step of a promotion whose plan is confirmed and still valid.</summary>
+    /// <summary>Returns the next step of a promotion whose plan is confirmed and still valid. The step commits the
+    /// promotion, unless a switchover must still wait for the source seal or for the standby to be ready.</summary>
     public static RestoreStep Commit(RestoreContext context) => AwaitedBeforeCommit(context) is { } awaited
         ? new RestoreStep(RestorePhase.AwaitingConfirmation, $"The plan is confirmed. {awaited}")
         : new RestoreStep(RestorePhase.Switching, "The standby is being promoted. That cannot be called off.");
 
-    /// <summary>A switchover is done only when clients can write.</summary>
-    /// <returns>Null if the recovery's end is the KvRestore's too.</returns>
+    /// <summary>Keeps a switchover in the phase Switching after the cluster's recovery has ended, until clients can
+    /// write to the promoted cluster.</summary>
+    /// <returns>The step that reports the wait; null if the KvRestore is not a switchover, or if the cluster takes
+    /// writes.</returns>
     public static RestoreStep? AwaitWrites(RestoreContext context)
     {
         bool takesWrites = context.View.LeaderAnswer is not null && !PromotionRules.HasPromotionSeal(context.View);
@@ -115,6 +118,8 @@ internal static class PromotionSteps
         return new RestoreStep(RestorePhase.Switching, $"The promoted cluster takes no writes yet. {step}");
     }
 
+    /// <summary>Returns the message that says what a confirmed switchover still waits for, or null if the promotion may
+    /// be committed.</summary>
     private static string? AwaitedBeforeCommit(RestoreContext context)
     {
         if (SealRequest.IdOf(context.Restore) is not { } seal)
@@ -125,15 +130,34 @@ internal static class PromotionSteps
                 $"{context.Restore.Status.Plan!.SealRequest}. {MessageOf(context, Following)}";
         }
 
-        // Users may have changed since the plan. Under the seal, they no longer can.
-        return Holds(context, Promotable) ? null : $"{NotReady} {MessageOf(context, Promotable)}";
+        // Promotable is checked again, because the store's users may have changed since the plan was made. Now that the
+        // source is sealed, they can no longer change.
+        return IsConditionTrue(context, Promotable) ? null : $"{NotReady} {MessageOf(context, Promotable)}";
     }
 
     private static bool MayAwaitTrials(RestoreContext context)
     {
         TimeSpan? age = context.View.Now.UtcDateTime - context.Restore.Status.StartedAt;
         string? reason = StatusWriter.ConditionOf(context.Layout.Cluster, Promotable)?.Reason;
-        return reason is MemberUntried or ArchiveUntried && (age is null || age < TrialsMax);
+        bool areTrialsPending = reason is MemberUntried or ArchiveUntried;
+        return areTrialsPending && (age is null || age < TrialsMax);
+    }
+
+    /// <summary>Returns the plan's warning for a drill or a forced promotion, neither of which first seals the
+    /// source.</summary>
+    private static string DescribeRisk(RestoreContext context)
+    {
+        if (context.From.Standby!.Mode == PromotionMode.Drill)
+        {
+            return
+                "This is a drill, which leaves the source alone. This cluster stops following it for good, so use a " +
+                "second standby. Keep the source's clients away from it.";
+        }
+
+        return "Later writes that it has not replayed will be lost, even acknowledged ones, and their locks can be " +
+            "granted again. The source stops only once it reads the mark in its archive, so keep clients away " +
+            "from it. " +
+            (IsConditionTrue(context, Following) ? "It may still be running: prefer a switchover." : "");
     }
 
     private static string DescribeStart(ClusterLayout layout)
@@ -143,7 +167,7 @@ internal static class PromotionSteps
             "(spec.standby.leaseWaitSeconds).";
     }
 
-    private static bool Holds(RestoreContext context, string type) =>
+    private static bool IsConditionTrue(RestoreContext context, string type) =>
         StatusWriter.ConditionOf(context.Layout.Cluster, type)?.Status == "True";
 
     private static string MessageOf(RestoreContext context, string type) =>

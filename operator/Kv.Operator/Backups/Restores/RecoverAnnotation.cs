@@ -12,57 +12,72 @@ using Kv.Operator.Resources.ApiCalls;
 
 namespace Kv.Operator.Backups.Restores;
 
-/// <summary>Turns the recover annotation into a KvRestore, and confirms its plan on behalf of the annotation's author.
-/// A dry run is a KvRestore that is never confirmed; see <see cref="RestoreReconciler"/>. GitOps tools reapply an
-/// annotation for as long as it is in Git, so each confirmed value runs at most once, whatever its outcome. Its use is
-/// recorded twice, because either record can be lost: as a hash in the cluster's status, and in the name of the
-/// KvRestore.</summary>
+/// <summary>Turns a KvCluster's recover annotation into a KvRestore, and confirms that KvRestore's plan on behalf of
+/// the annotation's author. A dry run is a KvRestore that is never confirmed; see <see cref="RestoreReconciler"/>.
+/// GitOps tools reapply an annotation for as long as it is in Git, so each confirmed value runs at most once, whatever
+/// its outcome. The use of a value is recorded twice, because either record can be lost: as a hash in the cluster's
+/// status, and in the name of the KvRestore.</summary>
 internal sealed class RecoverAnnotation(IKubernetesClient client, ISnapshotEvents events)
 {
     private const int HandledMax = 64;
-    private const string Again = "Remove the annotation. To ask again, add another attempt=NUMBER to it.";
+    private const string HowToAskAgain = "Remove the annotation. To ask again, add another attempt=NUMBER to it.";
 
     /// <summary>How long the annotation's confirmation is valid for a cluster that has a quorum. A later restore would
     /// discard writes that the annotation's author did not know of.</summary>
     private static readonly TimeSpan ConsentMax = TimeSpan.FromHours(1);
 
-    /// <returns>Whether anything was written, so that the objects must be read again.</returns>
+    /// <summary>Takes the next step for the cluster's recover annotation: deletes an obsolete dry run, creates the
+    /// KvRestore, records the request in the cluster's status, or confirms the plan.</summary>
+    /// <returns>True if anything was written, so that the caller must read the objects again.</returns>
     public async Task<bool> KeepAsync(
         ClusterLayout layout, PlanContext view, IReadOnlyList<V1KvRestore> restores, CancellationToken token)
     {
         RecoveryRequest? request = layout.RecoveryRequest;
-        if (restores.FirstOrDefault(each => RestoreReader.RequestOf(each) is { IsDryRun: true } tried &&
-            tried.Text != request?.Text && each.DeletionTimestamp() is null) is { } obsolete)
+        V1KvRestore? obsolete = restores.FirstOrDefault(each => IsObsoleteDryRun(each, request));
+        if (obsolete is not null)
         {
             await client.DeleteAsync(obsolete, "Background", token);
             return true;
         }
 
-        V1KvRestore? restore = restores.FirstOrDefault(each => request is not null &&
-            each.Name() == NameOf(layout, request) && RestoreReader.RequestOf(each)?.Text == request.Text);
+        V1KvRestore? restore =
+            request is null ? null : restores.FirstOrDefault(each => IsCreatedFor(each, layout, request));
         KvRecoverRequestStatus? before = layout.Cluster.Status.RecoverRequest;
         var status = new KvRecoverRequestStatus { Value = request?.Text, Handled = before?.Handled };
-        if (request is not null && !(RestoreReader.WasHandled(request, layout) || restore is not null))
+        if (request is not null && !RestoreReader.WasHandled(request, layout) && restore is null)
         {
-            status.Problem = request.ProblemFor(layout.Uid, layout.Cluster.Status.ClusterId) ??
-                await TryCreateAsync(layout, request, token);
+            status.Problem = request.ProblemFor(layout.Uid, layout.Cluster.Status.ClusterId);
+            status.Problem ??= await TryCreateAsync(layout, request, token);
             if (status.Problem is null)
                 return true;
         }
 
         if (request is { IsDryRun: false, Confirmation.Length: > 0 })
-            Record(layout, request, restore, status);
+            RecordHandled(layout, request, restore, status);
         if (await SaveAsync(layout, status, DryRunOf(layout, request, restore), token))
             return true;
-        return restores.FirstOrDefault(each => each.Uid() == status.RestoreUid) is { } asked &&
-            await TryConfirmAsync(layout, view, asked, token);
+        V1KvRestore? requested = restores.FirstOrDefault(each => each.Uid() == status.RestoreUid);
+        if (requested is null)
+            return false;
+        return await TryConfirmAsync(layout, view, requested, token);
     }
+
+    /// <summary>Whether a KvRestore is the dry run of a recover annotation that has since been changed or removed, and
+    /// is not being deleted yet.</summary>
+    private static bool IsObsoleteDryRun(V1KvRestore restore, RecoveryRequest? current) =>
+        RestoreReader.RequestOf(restore) is { IsDryRun: true } dryRun &&
+        dryRun.Text != current?.Text &&
+        restore.DeletionTimestamp() is null;
+
+    private static bool IsCreatedFor(V1KvRestore restore, ClusterLayout layout, RecoveryRequest request) =>
+        restore.Name() == NameOf(layout, request) && RestoreReader.RequestOf(restore)?.Text == request.Text;
 
     private static string NameOf(ClusterLayout layout, RecoveryRequest request) => $"{layout.Name}-{request.Hash}";
 
-    /// <summary>Marks a confirmed value as handled, even if it was refused. Otherwise it would start a restore
+    /// <summary>Records in the status that a confirmed value of the recover annotation has been handled, and any
+    /// problem that it had. A refused value counts as handled too, because it would otherwise start a restore
     /// unexpectedly once the cause of the refusal is gone.</summary>
-    private static void Record(
+    private static void RecordHandled(
         ClusterLayout layout, RecoveryRequest request, V1KvRestore? restore, KvRecoverRequestStatus status)
     {
         KvRecoverRequestStatus? before = layout.Cluster.Status.RecoverRequest;
@@ -80,19 +95,26 @@ internal sealed class RecoverAnnotation(IKubernetesClient client, ISnapshotEvent
             ? layout.Cluster.Status.Recovery?.Request == request.Text
             : !RestoreReader.IsOver(restore);
         if (restore is { Status.Phase: RestorePhase.Refused or RestorePhase.Failed or RestorePhase.Expired })
-            status.Problem = $"{restore.Status.Message} {Again}";
-        else if (before?.Value == request.Text && before.Problem is not null)
+        {
+            status.Problem = $"{restore.Status.Message} {HowToAskAgain}";
+            return;
+        }
+
+        if (before?.Value == request.Text && before.Problem is not null)
             (status.Problem, status.Ignored) = (before.Problem, before.Ignored);
         else if (!isUnderWay)
-            (status.Problem, status.Ignored) = ($"The recover annotation was handled before. {Again}", true);
+            (status.Problem, status.Ignored) = ($"The recover annotation was handled before. {HowToAskAgain}", true);
     }
 
-    // A recovery that an earlier operator began needs the timeline of its dry run.
+    /// <summary>Builds status.archive.dryRun, which reports the dry run of a recover annotation that restores from the
+    /// archive. Without such a request the result is null, except that the stored value is kept during a recovery,
+    /// because a recovery that an earlier operator began reads its timeline from there.</summary>
     private static KvDryRunStatus? DryRunOf(ClusterLayout layout, RecoveryRequest? request, V1KvRestore? restore)
     {
         KvClusterStatus cluster = layout.Cluster.Status;
+        KvDryRunStatus? keptDuringRecovery = cluster.Recovery is null ? null : cluster.Archive?.DryRun;
         if (request?.From.Archive is null || restore is null)
-            return cluster.Recovery is null ? null : cluster.Archive?.DryRun;
+            return keptDuringRecovery;
         if (restore.Status.Plan is not { } plan)
         {
             bool hasFailed = RestoreReader.IsOver(restore);
@@ -115,7 +137,8 @@ internal sealed class RecoverAnnotation(IKubernetesClient client, ISnapshotEvent
         };
     }
 
-    /// <returns>Why the API server rejected it; null if it exists now.</returns>
+    /// <summary>Creates the KvRestore for a recover annotation.</summary>
+    /// <returns>Why the API server rejected the KvRestore; null if it was created.</returns>
     private async Task<string?> TryCreateAsync(ClusterLayout layout, RecoveryRequest request, CancellationToken token)
     {
         var restore = new V1KvRestore
@@ -139,17 +162,24 @@ internal sealed class RecoverAnnotation(IKubernetesClient client, ISnapshotEvent
         }
     }
 
+    /// <summary>Sets spec.confirm of a KvRestore that waits for it, if the recover annotation's confirmation is still
+    /// valid.</summary>
+    /// <returns>True if the KvRestore was confirmed by this call.</returns>
     private async Task<bool> TryConfirmAsync(
         ClusterLayout layout, PlanContext view, V1KvRestore restore, CancellationToken token)
     {
-        if (restore is not { Spec.Confirm: null, Status: { Phase: RestorePhase.AwaitingConfirmation } status } ||
-            !RestoreReader.IsAsked(restore, layout) ||
-            RestoreReader.RequestOf(restore) is not { IsDryRun: false } request ||
-            request.ProblemFor(layout.Uid, status.Basis!.ClusterId) is not null ||
-            (status.Basis.QuorumLostSince is null && view.Now.UtcDateTime - status.StartedAt > ConsentMax))
-        {
+        if (restore is not { Spec.Confirm: null, Status: { Phase: RestorePhase.AwaitingConfirmation } status })
             return false;
-        }
+        if (!RestoreReader.IsAsked(restore, layout))
+            return false;
+        if (RestoreReader.RequestOf(restore) is not { IsDryRun: false } request)
+            return false;
+        KvRestoreBasis basis = status.Basis!;
+        if (request.ProblemFor(layout.Uid, basis.ClusterId) is not null)
+            return false;
+        bool hadQuorum = basis.QuorumLostSince is null;
+        if (hadQuorum && view.Now.UtcDateTime - status.StartedAt > ConsentMax)
+            return false;
 
         V1KvRestore confirmed = KubernetesJson.Clone(restore);
         confirmed.Spec.Confirm = status.Plan!.Id;
@@ -157,6 +187,9 @@ internal sealed class RecoverAnnotation(IKubernetesClient client, ISnapshotEvent
         return true;
     }
 
+    /// <summary>Saves the state of the recover annotation in the cluster's status, and publishes a dry run's new result
+    /// as an event.</summary>
+    /// <returns>False if the status was already up to date.</returns>
     private async Task<bool> SaveAsync(
         ClusterLayout layout, KvRecoverRequestStatus status, KvDryRunStatus? dryRun, CancellationToken token)
     {
@@ -166,13 +199,14 @@ internal sealed class RecoverAnnotation(IKubernetesClient client, ISnapshotEvent
             changed.Status.Archive?.DryRun = dryRun;
         }
 
-        if (await StatusWriter.SaveAsync(client, layout.Cluster, Change, token) == layout.Cluster)
+        V1KvCluster saved = await StatusWriter.SaveAsync(client, layout.Cluster, Change, token);
+        if (saved == layout.Cluster)
             return false;
-        if (dryRun is ({ Failed: true } or { Timeline: not null }) and { Message: { } result } &&
-            result != layout.Cluster.Status.Archive?.DryRun?.Message)
-        {
+        if (dryRun is not { Message: { } result })
+            return true;
+        bool hasEnded = dryRun.Failed == true || dryRun.Timeline is not null;
+        if (hasEnded && result != layout.Cluster.Status.Archive?.DryRun?.Message)
             events.Publish(layout.Cluster, dryRun.Failed == true, "RestoreDryRun", result);
-        }
 
         return true;
     }

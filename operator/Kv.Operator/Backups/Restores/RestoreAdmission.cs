@@ -7,8 +7,8 @@ using Kv.Operator.Clusters.Planning.Rules;
 
 namespace Kv.Operator.Backups.Restores;
 
-/// <summary>Decides whether a new KvRestore may be prepared. A refusal is final, so that a restore never happens later
-/// by itself. A cluster has one restore at a time, and so at most one prepared volume.</summary>
+/// <summary>Decides whether a new KvRestore may be prepared. A refusal is final, so that a refused restore never starts
+/// later by itself. A cluster has one restore at a time, and therefore at most one volume with prepared data.</summary>
 internal static class RestoreAdmission
 {
     public const string IsCopy =
@@ -21,19 +21,22 @@ internal static class RestoreAdmission
     /// quota. The wait is limited, because a volume on a dead node may never be deleted.</summary>
     private static readonly TimeSpan CleanupMax = TimeSpan.FromMinutes(1);
 
-    /// <param name="earlier">The cluster's unfinished KvRestores that are ahead of this one.</param>
-    /// <returns>Null if the restore may be prepared.</returns>
+    /// <summary>Checks whether a new KvRestore must be refused, must wait, or has waited too long.</summary>
+    /// <param name="earlier">The cluster's unfinished KvRestores that are ahead of this KvRestore.</param>
+    /// <returns>The step that reports one of those outcomes; null if the restore may be prepared.</returns>
     public static RestoreStep? Check(RestoreContext context, IEnumerable<V1KvRestore> earlier)
     {
         if (WhyRefused(context) is { } refusal)
             return RestoreStep.Refuse(refusal);
         TimeSpan age = (context.View.Now - RecordConverter.ToTime(context.Restore.Status.StartedAt)) ?? TimeSpan.Zero;
         string? awaited = Awaited(context, earlier, age);
-        return age.Duration() >= PendingMax
-            ? new RestoreStep(RestorePhase.Expired, $"It has waited too long for {awaited ?? "the operator"}.")
-            : awaited is null ? null : new RestoreStep(RestorePhase.Pending, $"Waiting for {awaited}.");
+        if (age.Duration() >= PendingMax)
+            return new RestoreStep(RestorePhase.Expired, $"It has waited too long for {awaited ?? "the operator"}.");
+        return awaited is null ? null : new RestoreStep(RestorePhase.Pending, $"Waiting for {awaited}.");
     }
 
+    /// <summary>Builds status.basis, which records the state of the cluster that a restore is prepared for. The restore
+    /// expires if the cluster departs from that state.</summary>
     public static KvRestoreBasis BasisOf(
         RestoreContext context, string? member, long? restored = null, DateTime? takenAt = null)
     {
@@ -55,12 +58,12 @@ internal static class RestoreAdmission
     private static string? WhyRefused(RestoreContext context)
     {
         (V1KvRestore restore, PlanContext view) = (context.Restore, context.View);
-        if (restore.GetLabel(Names.VeleroRestore) is not null ||
-            (RestoreReader.RequestOf(restore) is not null &&
-                restore.GetAnnotation(Names.ClusterUid) != context.Layout.Uid))
-        {
+        bool isRestoredByVelero = restore.GetLabel(Names.VeleroRestore) is not null;
+        if (isRestoredByVelero)
             return IsCopy;
-        }
+        bool isFromRecoverAnnotation = RestoreReader.RequestOf(restore) is not null;
+        if (isFromRecoverAnnotation && restore.GetAnnotation(Names.ClusterUid) != context.Layout.Uid)
+            return IsCopy;
 
         if (view.Desired.Seal is not null)
             return RestoreChecks.IsSealed;
@@ -75,6 +78,8 @@ internal static class RestoreAdmission
             : null;
     }
 
+    /// <summary>Returns what a new KvRestore must wait for, as words that follow "Waiting for", or null if it need not
+    /// wait.</summary>
     private static string? Awaited(RestoreContext context, IEnumerable<V1KvRestore> earlier, TimeSpan age)
     {
         (V1KvRestore restore, PlanContext view) = (context.Restore, context.View);
@@ -83,7 +88,9 @@ internal static class RestoreAdmission
         if (view.Desired.Problem is not null)
             return "the cluster's spec to be valid";
 
-        // A switchover that only waits for its cluster to take writes must not block that cluster's rescue.
+        // An earlier KvRestore blocks this one, with two exceptions. A switchover whose recovery has ended only waits
+        // for its cluster to take writes, and must not block a restore that rescues that cluster. And a switch that may
+        // never finish can be replaced.
         bool IsInTheWay(V1KvRestore other) => other.Uid() != view.Observed.Record.LastRecovery?.RestoreUid &&
             (other.Status.Phase != RestorePhase.Switching || !RestoreChecks.IsReplaceable(view));
         if (earlier.FirstOrDefault(IsInTheWay) is { } first)
@@ -94,8 +101,9 @@ internal static class RestoreAdmission
                 : "");
         }
 
-        return age < CleanupMax && view.Observed.Volumes.Any(each => each is { IsOurs: true, PreparedFor: not null })
-            ? "the volume of an earlier KvRestore to be deleted"
-            : RestoreChecks.Awaited(view, RestoreReader.SourceOf(restore), RestoreReader.NeedsQuorumLoss(restore));
+        bool hasEarlierVolume = view.Observed.Volumes.Any(each => each is { IsOurs: true, PreparedFor: not null });
+        if (age < CleanupMax && hasEarlierVolume)
+            return "the volume of an earlier KvRestore to be deleted";
+        return RestoreChecks.Awaited(view, RestoreReader.SourceOf(restore), RestoreReader.NeedsQuorumLoss(restore));
     }
 }

@@ -6,19 +6,22 @@ using static Kv.Operator.Api.RestorePhase;
 
 namespace Kv.Operator.Backups.Restores;
 
-/// <summary>Reports a KvRestore's phase to deployment tools. There is no Ready condition: a tool would wait for it
-/// while the plan awaits its confirmation, and so hold back the very change that confirms it.</summary>
+/// <summary>Builds the conditions that report a KvRestore's phase to deployment tools. There is no Ready condition,
+/// because a tool would wait for Ready while the plan awaits its confirmation, and so would hold back the very change
+/// that confirms the plan.</summary>
 internal static class RestoreConditions
 {
     public static V1Condition[] Of(V1KvRestore restore, DateTime now)
     {
         KvRestoreStatus status = restore.Status;
         bool isAnswered = status.Phase == AwaitingConfirmation && restore.Spec.Confirm is not null;
+        bool isInProgress = isAnswered || status.Phase is Pending or Preparing or Switching;
+        bool isStalled = status.Phase is Refused or Failed or Expired;
         return
         [
             Condition("Complete", status.Phase == Done),
-            Condition("Reconciling", isAnswered || status.Phase is Pending or Preparing or Switching),
-            Condition("Stalled", status.Phase is Refused or Failed or Expired),
+            Condition("Reconciling", isInProgress),
+            Condition("Stalled", isStalled),
         ];
 
         V1Condition Condition(string type, bool holds) => StatusWriter.Condition(

@@ -4,15 +4,16 @@ using Kv.Operator.Clusters.Planning.Context;
 
 namespace Kv.Operator.Backups.Restores;
 
-/// <summary>A KvRestore, and its cluster as the latest pass has seen it.</summary>
+/// <summary>A KvRestore together with its cluster, as the cluster's latest reconcile pass has seen it.</summary>
 internal sealed record RestoreContext(V1KvRestore Restore, ClusterLayout Layout, PlanContext View)
 {
     public RestoreOrigin From => Restore.Spec.From;
 
-    /// <summary>Null if no member answers.</summary>
+    /// <summary>The highest revision that any member reports now; null if no member answers.</summary>
     public long? ClusterRevision => View.Observed.Answers.Max(answer => (long?)answer.Revision);
 
-    /// <summary>The highest revision that clients are known to have seen.</summary>
+    /// <summary>The highest revision that the cluster is known to have reached, according to its members, its archive
+    /// and its recoveries; 0 if none is known.</summary>
     public long KnownRevision =>
         new[]
         {

@@ -10,8 +10,9 @@ using Kv.Operator.Resources.ToolPods;
 
 namespace Kv.Operator.Backups.Restores;
 
-/// <summary>Runs the Jobs of a KvRestore, each on the volume of a member that is not running. A Job has the service
-/// account and the labels of the Job that wrote the backup, so members never need access to the backup.</summary>
+/// <summary>Runs the Jobs of a KvRestore, each on the volume of a member that is not running. A Job that reads a backup
+/// has the service account and the labels of the Job that wrote the backup, so that members never need access to
+/// backups.</summary>
 internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
 {
     /// <summary>Job label whose value is the UID of the KvRestore.</summary>
@@ -24,6 +25,7 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
     /// <summary>How long a Job's pod may take to start. It allows time for an autoscaler to add a node.</summary>
     private static readonly TimeSpan StartMax = TimeSpan.FromMinutes(10);
 
+    /// <summary>How long a Job may stay without a pod, for example because the API server rejects the pod.</summary>
     private static readonly TimeSpan RejectionMax = TimeSpan.FromMinutes(1);
 
     private readonly JobRunner _runner = new(client, clock);
@@ -42,9 +44,9 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
         V1PodTemplateSpec pod = job.Spec.Template;
         VolumePreparation.AddSource(pod.Metadata!, pod.Spec!, pod.Spec!.Containers![0], context.Layout, source);
 
-        // With this variable, the Job waits until the archive has reached the cluster's revision. Without a working
-        // archiver that wait is pointless, except for beforeDeletionOf: an incomplete archive could make the Job pick
-        // an earlier deletion of the key.
+        // With the variable KV_CLUSTER_REVISION, the Job waits until the archive has reached the cluster's revision.
+        // Without a working archiver that wait is pointless, except for beforeDeletionOf, because an incomplete archive
+        // could make the Job pick an earlier deletion of the key.
         bool isArchiving = StatusWriter.ConditionOf(context.Layout.Cluster, ArchiveReconciler.ConditionType)
             is { Reason: not ("Behind" or "PodNotRunning") };
         if (context is { From.Archive: { } moment, ClusterRevision: { } revision } &&
@@ -66,7 +68,8 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
             $"--result-file={ToolPod.MessageFile}",
         ]);
 
-    /// <summary>Returns null if the Job does not exist.</summary>
+    /// <summary>Reads the state of the KvRestore's Job for this member's volume.</summary>
+    /// <returns>Null if the Job does not exist.</returns>
     public async Task<JobState?> FindAsync(RestoreContext context, string member, CancellationToken cancellationToken)
     {
         V1Job? job = await client.GetAsync<V1Job>(NameOf(context, member), context.Layout.Namespace, cancellationToken);
@@ -78,7 +81,8 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
         if (result.HasSucceeded)
             return new JobState.Done(result.Output);
 
-        // A drain also removes pods that have ended. The next Job finds the data, and gives the same result.
+        // The Job is complete, but its result is gone, because a node drain also removes pods that have ended. Deleting
+        // the Job makes the caller start another, which finds the restored data and gives the same result.
         if (JobConditions.IsComplete(job) &&
             clock.GetUtcNow().UtcDateTime < context.Restore.CreationTimestamp() + LeastDeadline)
         {
@@ -89,16 +93,18 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
         V1JobCondition? failure = await _runner.EndIfLateAsync(job, result, JobDeadline.IdleMax, cancellationToken);
         TimeSpan? waited = clock.GetUtcNow().UtcDateTime - (result.AttemptSince ?? job.CreationTimestamp());
         bool isStuck = result.Problem is not null && waited >= (result.HasPods ? StartMax : RejectionMax);
-        return failure is not null || result.HasEnded || isStuck || JobConditions.IsComplete(job)
-            ? new JobState.Failed(result.Problem ?? failure?.Message ?? "the Job's result was lost")
-            : new JobState.Running(result.Problem is { } problem ? $": {problem.TrimEnd('.')}" : "");
+        bool hasFailed = failure is not null || result.HasEnded || isStuck || JobConditions.IsComplete(job);
+        if (hasFailed)
+            return new JobState.Failed(result.Problem ?? failure?.Message ?? "the Job's result was lost");
+        return new JobState.Running(result.Problem is { } problem ? $": {problem.TrimEnd('.')}" : "");
     }
 
     /// <exception cref="KubernetesException">The API server rejected the Job.</exception>
     public Task StartAsync(V1Job job, ClusterLayout layout, CancellationToken cancellationToken) =>
         _runner.StartAsync(job, layout, cancellationToken);
 
-    /// <summary>A Job's pod keeps its claim from being deleted, even after it has ended.</summary>
+    /// <summary>Deletes all Jobs of a KvRestore, with their pods. Finished Jobs must be deleted too, because a pod
+    /// keeps its claim from being deleted even after the pod has ended.</summary>
     public async Task DeleteAsync(string? @namespace, string restoreUid, CancellationToken cancellationToken)
     {
         foreach (V1Job job in await client.ListAsync<V1Job>(@namespace, $"{Label}={restoreUid}", cancellationToken))
@@ -122,8 +128,10 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
     }
 }
 
+/// <summary>The state of a KvRestore's Job: running, done or failed.</summary>
 internal abstract record JobState
 {
+    /// <summary>The Job has not ended yet.</summary>
     /// <param name="Suffix">The cause of a delay, to append to a sentence; empty if there is none.</param>
     public sealed record Running(string Suffix) : JobState;
 

@@ -8,7 +8,8 @@ using Kv.Operator.Resources;
 
 namespace Kv.Operator.Backups.Restores;
 
-/// <summary>Makes the plans that people confirm. Each says what the restore leads to, and what it discards.</summary>
+/// <summary>Builds the plan of a KvRestore, which a person must confirm. Each plan says which data the cluster will
+/// have after the restore, and which writes will be lost.</summary>
 internal static class RestorePlans
 {
     private const string KeepsRevision =
@@ -23,28 +24,38 @@ internal static class RestorePlans
 
     public static RestoreStep OfSurvivor(RestoreContext context)
     {
-        MemberContext[] fit = RestoreChecks.Survivors(context.View);
-        string? name = context.From.Survivor!.Member ??
-            (fit is [_] or [{ Answer: not null }, ..] ? fit[0].Name : null);
+        MemberContext[] survivors = RestoreChecks.Survivors(context.View);
+
+        // The survivors are sorted by how recent their log is. The first is chosen without being named only if it has
+        // answered, or if there is no other.
+        bool hasClearChoice = survivors is [_] or [{ Answer: not null }, ..];
+        string? name = context.From.Survivor!.Member ?? (hasClearChoice ? survivors[0].Name : null);
         if (name is null)
         {
-            return RestoreStep.Refuse(fit.Length == 0
-                ? RestoreChecks.WhyNoSurvivor(context.View)
-                : $"No member answers. Name {string.Join(" or ", fit.Select(each => each.Name))} as the survivor.");
+            if (survivors.Length == 0)
+                return RestoreStep.Refuse(RestoreChecks.WhyNoSurvivor(context.View));
+            return RestoreStep.Refuse(
+                $"No member answers. Name {string.Join(" or ", survivors.Select(each => each.Name))} as the survivor.");
         }
 
         if (RestoreChecks.ProblemOfSurvivor(context.View, name) is { } problem)
             return RestoreStep.Refuse(problem);
-        ObservedMemberStatus? answer = fit.First(each => each.Name == name).Answer;
-        string? better = RestoreChecks.MoreRecentThan(context.View, name);
-        string[] silent = [.. fit.Where(each => each.Answer is null).Select(each => each.Name)];
+        ObservedMemberStatus? answer = survivors.First(each => each.Name == name).Answer;
+        string? moreRecent = RestoreChecks.MoreRecentThan(context.View, name);
+        string[] silent = [.. survivors.Where(each => each.Answer is null).Select(each => each.Name)];
+
         string summary =
             $"The cluster will be rebuilt from {name}{(answer is null ? "" : $", at revision {answer.Revision}")}. " +
-            "Writes that never reached it will be lost, even acknowledged ones." +
-            (better is null ? "" : $" {better} has a more recent log.") +
-            (silent.Length > 0 ? $" The log of {string.Join(" and ", silent)} could not be compared." : "") +
-            " If the other members can come back, wait for them instead. Their volumes are kept." +
-            (answer is null ? MayKeepRevision : answer.LastEntry is null ? KeepsRevision : "");
+            "Writes that never reached it will be lost, even acknowledged ones.";
+        if (moreRecent is not null)
+            summary += $" {moreRecent} has a more recent log.";
+        if (silent.Length > 0)
+            summary += $" The log of {string.Join(" and ", silent)} could not be compared.";
+        summary += " If the other members can come back, wait for them instead. Their volumes are kept.";
+        if (answer is null)
+            summary += MayKeepRevision;
+        else if (answer.LastEntry is null)
+            summary += KeepsRevision;
         return Offer(context, summary, answer?.Revision, RestoreAdmission.BasisOf(context, name));
     }
 
@@ -75,7 +86,9 @@ internal static class RestorePlans
         return step;
     }
 
-    /// <param name="usable">The old volumes that could be read, by member.</param>
+    /// <summary>Builds the plan that returns to the volumes that an earlier recovery took out of use. The plan uses the
+    /// volume with the most recent log.</summary>
+    /// <param name="usable">The old volumes that could be read, each with the name of its member.</param>
     public static RestoreStep OfOldVolumes(
         RestoreContext context, int recovery, IReadOnlyList<(string Member, VolumeContents Contents)> usable)
     {
@@ -95,6 +108,8 @@ internal static class RestorePlans
     public static string InstructionOf(KvRestorePlan plan) =>
         $"{plan.Summary} To carry it out, set spec.confirm to {plan.Id} before {plan.ExpiresAt:u}.";
 
+    /// <summary>Completes a plan from its summary, and returns the step that asks for its confirmation. The step is a
+    /// refusal instead if spec.newRevision is too low.</summary>
     public static RestoreStep Offer(
         RestoreContext context, string summary, long? revision, KvRestoreBasis? basis = null)
     {
@@ -120,8 +135,9 @@ internal static class RestorePlans
         ? $"The cluster itself is at revision {revision}."
         : "No member answers, so the cluster's own revision is not known.";
 
-    // Lost revisions can be counted only if the backup has the cluster's current ID, because each restore makes the
-    // revision jump.
+    /// <summary>Returns the sentences of a plan that say which writes will be lost. The lost revisions are counted only
+    /// if the backup has the cluster's current ID, because each restore makes the revision
+    /// jump.</summary>
     private static string LossOf(RestoreContext context, long? revision, string? clusterId)
     {
         long? lost = context.ClusterRevision - revision;
@@ -134,6 +150,6 @@ internal static class RestorePlans
     }
 }
 
-/// <summary>The result of <c>archive restore</c>.</summary>
+/// <summary>The output of <c>kv-node archive restore</c>: the point in the archive that a Job has restored.</summary>
 internal sealed record ArchivePoint(
     int Timeline, string? ClusterId, long Revision, DateTime Time, long Keys, int Leases, string? Warning = null);

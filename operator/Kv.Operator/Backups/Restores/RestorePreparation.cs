@@ -15,9 +15,10 @@ using Kv.Operator.Resources.ToolPods;
 
 namespace Kv.Operator.Backups.Restores;
 
-/// <summary>Prepares the data of a restore while the cluster keeps running. A snapshot or a moment of the archive is
-/// restored onto the volume of a future member. That volume is fenced from the start, so no planner rule treats it as a
-/// member's volume. Old volumes are only read, to find the most recent one.</summary>
+/// <summary>Prepares the data of a restore while the cluster keeps running. A Job restores a snapshot or a moment of
+/// the archive onto the volume of a future member. That volume is fenced (annotated as out of use) from the start, so
+/// that no planner rule treats it as a member's volume. For a restore from old volumes, Jobs only read those volumes,
+/// to find the one with the most recent log.</summary>
 internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider clock)
 {
     private readonly RestoreJobs _jobs = new(client, clock);
@@ -31,7 +32,12 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
                 ? await FillAsync(context, context.Restore.Status.Basis!.Member!, cancellationToken)
                 : await InspectAsync(context, cancellationToken);
             string? member = (step.Basis ?? context.Restore.Status.Basis)!.Member;
-            return step.Plan is null ? step : await TryPodAsync(context, member!, cancellationToken) ?? step;
+            if (step.Plan is null)
+                return step;
+
+            // A plan is offered only if the API server would accept the pod of the restored member.
+            RestoreStep? rejection = await TryPodAsync(context, member!, cancellationToken);
+            return rejection ?? step;
         }
         catch (KubernetesException exception) when (exception.IsRefusal)
         {
@@ -43,10 +49,11 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         }
     }
 
-    /// <summary>Creates the new member's pod in a dry run. If the API server rejects member pods, the old members could
-    /// not restart either once they are stopped. A quota rejection is ignored unless a member's pod differs,
-    /// because stopping the old members frees enough quota for a pod like theirs.</summary>
-    /// <returns>Null if the pod would be accepted.</returns>
+    /// <summary>Creates the restored member's pod in a dry run, before any old member is stopped. If the API server
+    /// rejects member pods, the old members could not restart either once they are stopped. A rejection by a quota is
+    /// ignored if all members' pods have the new pod's template, because stopping those members frees enough quota for
+    /// such a pod.</summary>
+    /// <returns>The step that fails the restore; null if the pod would be accepted.</returns>
     public async Task<RestoreStep?> TryPodAsync(RestoreContext context, string member, CancellationToken token) =>
         await TryPodAsync(context.Layout, context.View, member, token) is { } refused ? Rejected(refused) : null;
 
@@ -56,7 +63,9 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         Rollout rollout = view.Rollout;
         layout = layout.WithTemplate(rollout.NextFor(member)?.Settings) ?? layout;
         V1Pod trial = MemberPod.Build(layout, member, PodStart.Succeed, "", isServing: false);
-        trial.Metadata.Name = $"{layout.Name}-trial"; // A refusal quotes it, and must read the same in each pass.
+
+        // The name is fixed, because a refusal quotes the pod's name and must read the same in each pass.
+        trial.Metadata.Name = $"{layout.Name}-trial";
         try
         {
             IReadOnlyList<ObservedVolume> volumes = view.Observed.Volumes;
@@ -66,13 +75,14 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         }
         catch (KubernetesException exception) when (exception.IsRefusal)
         {
-            bool differs = view.Members.Any(
+            bool hasOtherTemplate = view.Members.Any(
                 each => each.Pod is { IsTerminating: false } pod && pod.Template != rollout.HashFor(member));
-            return exception.IsOverQuota && !differs ? null : exception;
+            return exception.IsOverQuota && !hasOtherTemplate ? null : exception;
         }
     }
 
-    /// <summary>Deletes the volumes on which no member has run, once their restore has ended or is gone.</summary>
+    /// <summary>Deletes the volumes that were prepared for a KvRestore and on which no member has run, once that
+    /// KvRestore has ended or was deleted.</summary>
     /// <param name="isNeeded">Whether the KvRestore with the given UID still needs its volume.</param>
     public async Task SweepAsync(
         string @namespace, string cluster, Func<string, bool> isNeeded, CancellationToken cancellationToken)
@@ -96,6 +106,8 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         }
     }
 
+    /// <summary>Starts or follows the Job that restores a snapshot or the archive onto the member's volume. Once the
+    /// Job has succeeded, the returned step has the plan.</summary>
     private async Task<RestoreStep> FillAsync(RestoreContext context, string member, CancellationToken token)
     {
         V1KvSnapshot? snapshot = context.From.Snapshot is { Name: var name }
@@ -104,8 +116,8 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         switch (await _jobs.FindAsync(context, member, token))
         {
             case JobState.Failed failed:
-                return RestoreStep.Fail(
-                    $"The data could not be restored: {failed.Cause}{await KeyAdviceAsync(context, snapshot, token)}");
+                string advice = await KeyAdviceAsync(context, snapshot, token);
+                return RestoreStep.Fail($"The data could not be restored: {failed.Cause}{advice}");
             case JobState.Done when context.From.Snapshot is not null:
                 return RestorePlans.OfSnapshot(context, snapshot);
             case JobState.Done done:
@@ -122,11 +134,11 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         if (context.From.BucketAsOf is not null && source.Access.Claim is { } claim)
             return RestoreStep.Refuse($"The backup is on the volume {claim}, which has no versions. Omit bucketAsOf.");
         await CreateVolumeAsync(context, member, token);
-        string? account = (snapshot?.Spec.ServiceAccountName, context.From.Archive) switch
-        {
-            (var ofSnapshot, null) => ofSnapshot,
-            _ => context.Layout.Spec.Archive!.ServiceAccountName,
-        };
+
+        // The Job runs with the service account that wrote the backup.
+        string? account = context.From.Archive is null
+            ? snapshot?.Spec.ServiceAccountName
+            : context.Layout.Spec.Archive!.ServiceAccountName;
         source = source with
         {
             NewRevision = context.Restore.Status.Basis!.NewRevision ?? 0,
@@ -148,27 +160,32 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
     private static RestoreStep Filling(string member, string suffix) =>
         new(RestorePhase.Preparing, $"A Job restores the data onto the volume of {member}{suffix}.");
 
-    private async Task<(RestoreSource?, string?)> FindSourceAsync(
+    private async Task<(RestoreSource? Source, string? Problem)> FindSourceAsync(
         RestoreContext context, V1KvSnapshot? snapshot, CancellationToken token)
     {
         var finder = new SnapshotFinder(client);
         if (context.From.Archive is { } moment)
             return await finder.FindInArchiveAsync(context.Layout, moment, token);
-        if (snapshot is not null &&
-            await new SnapshotPrerequisites(client).FindForReadingAsync(snapshot, context.Layout.Spec, token)
-                is var (_, _, problem))
+        if (snapshot is not null)
         {
-            return (null, problem);
+            Assessment? problem =
+                await new SnapshotPrerequisites(client).FindForReadingAsync(snapshot, context.Layout.Spec, token);
+            if (problem is not null)
+                return (null, problem.Message);
         }
 
-        // An older image ignores NewRevision, so the bump alone must raise the revision above the cluster's.
+        // The bump is the amount that the restore adds to the snapshot's revision. An older image ignores NewRevision,
+        // so the bump alone must raise the revision above the cluster's.
         long restored = snapshot?.Status.Revision ?? 0;
-        long bump = (context.Restore.Spec.NewRevision - restored) ??
-            (Math.Max(0, context.KnownRevision - restored) + SnapshotSource.DefaultBump);
+        long bump = context.Restore.Spec.NewRevision is { } requested
+            ? requested - restored
+            : Math.Max(0, context.KnownRevision - restored) + SnapshotSource.DefaultBump;
         return await finder.FindAsync(context.Layout, context.From.Snapshot!.Name, bump, token);
     }
 
-    // The data claim comes first, because the sweep finds the log's claim through it.
+    /// <summary>Creates the claims for the restored member's data and, if the cluster has separate log volumes, for its
+    /// log. The data claim is created first, because <see cref="SweepAsync"/> finds a log claim only through its data
+    /// claim.</summary>
     private async Task CreateVolumeAsync(RestoreContext context, string member, CancellationToken token)
     {
         V1PersistentVolumeClaim claim = ClusterExecutor.NewVolume(context.Layout, context.View.Observed, member);
@@ -188,6 +205,8 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         await _logs.CreateAsync(context.Layout, member, token);
     }
 
+    /// <summary>Runs a Job on each volume that an earlier recovery took out of use, to learn what it holds. Once all
+    /// Jobs have ended, the returned step has the plan or says why there is none.</summary>
     private async Task<RestoreStep> InspectAsync(RestoreContext context, CancellationToken token)
     {
         ObservedVolume[] old =
@@ -197,30 +216,49 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         ];
         int? recovery = context.From.OldVolumes!.Recovery ?? old.Max(volume => volume.FencedBy);
         List<(string, VolumeContents)> usable = [];
-        (string problems, string? delay) = ("", null);
+        string problems = "";
+        bool isAnyJobRunning = false;
+        string delays = "";
         foreach (string member in old.Where(volume => volume.FencedBy == recovery).Select(volume => volume.Member))
         {
-            JobState? state = await _jobs.FindAsync(context, member, token);
-            if (state is null)
-                await _jobs.StartAsync(RestoreJobs.Inspect(context, member), context.Layout, token);
-            VolumeContents? contents =
-                state is JobState.Done done ? InspectionPod.Parse(done.Output, context.Layout, member) : null;
-            if (state is null or JobState.Running)
-                delay += (state as JobState.Running)?.Suffix ?? "";
-            else if (contents is { Problem: null })
-                usable.Add((member, contents));
-            else
-                problems += $" {member}: {contents?.Problem ?? (state as JobState.Failed)?.Cause ?? "no result"}.";
+            switch (await _jobs.FindAsync(context, member, token))
+            {
+                case null:
+                    await _jobs.StartAsync(RestoreJobs.Inspect(context, member), context.Layout, token);
+                    isAnyJobRunning = true;
+                    break;
+                case JobState.Running running:
+                    isAnyJobRunning = true;
+                    delays += running.Suffix;
+                    break;
+                case JobState.Failed failed:
+                    problems += $" {member}: {failed.Cause}.";
+                    break;
+                case JobState.Done done:
+                    VolumeContents? contents = InspectionPod.Parse(done.Output, context.Layout, member);
+                    if (contents is { Problem: null })
+                        usable.Add((member, contents));
+                    else
+                        problems += $" {member}: {contents?.Problem ?? "no result"}.";
+                    break;
+            }
         }
 
-        return delay is not null ? new RestoreStep(RestorePhase.Preparing, $"Jobs read the old volumes{delay}.")
-            : usable.Count > 0 ? RestorePlans.OfOldVolumes(context, recovery!.Value, usable)
-            : problems.Length > 0 ? RestoreStep.Fail(
-                $"No volume of recovery {recovery} has usable data.{problems} {OthersThan(recovery, old)}")
-            : RestoreStep.Refuse($"The cluster has no such old volumes. {OthersThan(recovery, old)}.");
+        if (isAnyJobRunning)
+            return new RestoreStep(RestorePhase.Preparing, $"Jobs read the old volumes{delays}.");
+        if (usable.Count > 0)
+            return RestorePlans.OfOldVolumes(context, recovery!.Value, usable);
+        if (problems.Length > 0)
+        {
+            return RestoreStep.Fail(
+                $"No volume of recovery {recovery} has usable data.{problems} {OthersThan(recovery, old)}");
+        }
+
+        return RestoreStep.Refuse($"The cluster has no such old volumes. {OthersThan(recovery, old)}.");
     }
 
-    // A withdrawn restore uses up a number, so a user cannot tell the valid ones by counting.
+    /// <summary>Returns a sentence that names the other recoveries that have left old volumes. A user cannot find their
+    /// numbers by counting, because a withdrawn restore also uses up a number.</summary>
     private static string OthersThan(int? recovery, ObservedVolume[] old) =>
         old.Select(volume => volume.FencedBy).Except([recovery]).Order().ToArray() is [_, ..] others
             ? $"Choose recovery {string.Join(" or ", others)} instead"

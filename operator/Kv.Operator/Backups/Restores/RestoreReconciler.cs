@@ -14,9 +14,9 @@ using Kv.Operator.Sites.Sealing;
 
 namespace Kv.Operator.Backups.Restores;
 
-/// <summary>Takes a cluster's KvRestores through their phases. It runs right after each pass of the cluster and uses
-/// what that pass has seen. It never touches a member: once a plan is confirmed, <see cref="RecoveryRules"/> carry it
-/// out, and the cluster's status says how that has ended.
+/// <summary>Takes a cluster's KvRestores through their phases. This controller runs right after each pass of the
+/// cluster and uses what that pass has seen. It never touches a member: once a plan is confirmed,
+/// <see cref="RecoveryRules"/> carry the plan out, and the cluster's status records the outcome.
 /// <code>
 /// Pending ─► Preparing ─► AwaitingConfirmation ─► Switching ─► Done
 ///    └───────────┴────────────────┴───────────────────┴──────► Refused, Failed, Expired or Withdrawn
@@ -61,13 +61,19 @@ public sealed class RestoreReconciler(
         }
 
         bool hasVolume = view.Observed.Volumes.Any(volume => volume.PreparedFor is not null);
-        bool hasWork = hasVolume || view.Desired.Request is not null || seen.Status.RecoverRequest?.Value is not null ||
-            !(await cached.RestoresOfAsync(@namespace, name, cancellationToken)).All(IsAtRest);
-        if (!hasWork || await _live.FindAsync(@namespace, name, cancellationToken) is not { } cluster ||
-            cluster.Uid() != seen.Uid() || cluster.Status.ObservedUid != cluster.Uid())
+        bool hasRequest = view.Desired.Request is not null || seen.Status.RecoverRequest?.Value is not null;
+        if (!hasVolume && !hasRequest)
         {
-            return null;
+            IEnumerable<V1KvRestore> known = await cached.RestoresOfAsync(@namespace, name, cancellationToken);
+            if (known.All(IsAtRest))
+                return null;
         }
+
+        // There is work to do, so read the live objects. The pass's view is valid only for the same KvCluster object,
+        // and only with a status that was written for that object.
+        V1KvCluster? cluster = await _live.FindAsync(@namespace, name, cancellationToken);
+        if (cluster is null || cluster.Uid() != seen.Uid() || cluster.Status.ObservedUid != cluster.Uid())
+            return null;
 
         var layout = new ClusterLayout(cluster, defaults);
         view = new PlanContext(view.Desired, view.Observed with { Record = RecordConverter.Read(cluster.Status) });
@@ -88,14 +94,17 @@ public sealed class RestoreReconciler(
     /// name.</summary>
     public async Task AbandonAsync(V1KvRestore restore, CancellationToken cancellationToken)
     {
-        (string space, string name) = (restore.Namespace() ?? "", restore.Spec.Cluster);
-        if (IsAtRest(restore) || await _live.FindAsync(space, name, cancellationToken) is not null)
+        (string @namespace, string name) = (restore.Namespace() ?? "", restore.Spec.Cluster);
+        if (IsAtRest(restore))
             return;
-        await _preparation.SweepAsync(space, name, uid => uid != restore.Uid(), cancellationToken);
+        if (await _live.FindAsync(@namespace, name, cancellationToken) is not null)
+            return;
+        await _preparation.SweepAsync(@namespace, name, uid => uid != restore.Uid(), cancellationToken);
         var step = RestoreStep.Refuse($"There is no KvCluster {name} in this namespace.");
         await SaveAsync(restore, RestoreReader.IsOver(restore) ? null : step, [], cancellationToken);
     }
 
+    /// <summary>Whether a KvRestore has ended and its status is up to date, so that it needs no further work.</summary>
     private static bool IsAtRest(V1KvRestore restore) => RestoreReader.IsOver(restore) &&
         restore.Status.Conditions is not null && restore.Status.ObservedGeneration == restore.Generation();
 
@@ -103,28 +112,43 @@ public sealed class RestoreReconciler(
         ClusterLayout layout, PlanContext view, IReadOnlyList<V1KvRestore> restores, CancellationToken token)
     {
         List<V1KvRestore> earlier = [];
-        TimeSpan? again = null;
-        foreach (V1KvRestore restore in restores.Where(each => !IsAtRest(each))
-            .OrderBy(each => each.Status.Basis is null).ThenBy(each => each.CreationTimestamp()))
+        TimeSpan? requeueDelay = null;
+
+        // KvRestores that were already admitted, and so have a basis, come first. The others follow, oldest first.
+        IEnumerable<V1KvRestore> queue = restores
+            .Where(each => !IsAtRest(each))
+            .OrderBy(each => each.Status.Basis is null)
+            .ThenBy(each => each.CreationTimestamp());
+        foreach (V1KvRestore restore in queue)
         {
             RestoreStep? step = RestoreReader.IsOver(restore)
                 ? null
                 : await NextAsync(new RestoreContext(restore, layout, view), earlier, token);
-            KvOldVolume[] old = step?.Phase == RestorePhase.Done ? OldVolumesOf(layout) : [];
-            await SaveAsync(restore, step, old, token);
+            KvOldVolume[] oldVolumes = step?.Phase == RestorePhase.Done ? OldVolumesOf(layout) : [];
+            await SaveAsync(restore, step, oldVolumes, token);
             if (step is null)
                 continue;
             if (step.Phase != restore.Status.Phase)
-                return AtOnce; // The cluster's status may have changed too.
+                return AtOnce; // A change of phase may have changed the cluster's status too, so read it again.
             earlier.Add(restore);
-            TimeSpan pause = restore.Spec.From.Standby is null ? Recheck : Recheck / 2; // The source may be sealed.
-            if (step.Phase != RestorePhase.AwaitingConfirmation || RestoreReader.IsConfirmed(restore))
-                again = restore.Status.ObservedGeneration == restore.Generation() ? again ?? pause : AtOnce;
+
+            // A plan that waits for a person needs no polling, because the confirmation changes the KvRestore.
+            if (step.Phase == RestorePhase.AwaitingConfirmation && !RestoreReader.IsConfirmed(restore))
+                continue;
+
+            // A promotion is polled twice as often, because its source may be sealed, and then refuses all writes.
+            TimeSpan pause = restore.Spec.From.Standby is null ? Recheck : Recheck / 2;
+            if (restore.Status.ObservedGeneration == restore.Generation())
+                requeueDelay ??= pause;
+            else
+                requeueDelay = AtOnce;
         }
 
-        return again;
+        return requeueDelay;
     }
 
+    /// <summary>Does the work that an unfinished KvRestore needs now, and returns its next state.</summary>
+    /// <param name="earlier">The cluster's unfinished KvRestores that are ahead of this KvRestore.</param>
     private async Task<RestoreStep> NextAsync(
         RestoreContext context, IEnumerable<V1KvRestore> earlier, CancellationToken token)
     {
@@ -144,17 +168,26 @@ public sealed class RestoreReconciler(
             return new RestoreStep(RestorePhase.Expired, $"{why} The restore has changed nothing.");
         if (restore.Status.Plan is not { } plan)
             return await _preparation.AdvanceAsync(context, token);
-        string claim = ClusterLayout.VolumeNameOf(observed.Recovery.Member);
-        if (await client.GetAsync<V1PersistentVolumeClaim>(claim, restore.Namespace(), token) is
-            null or { Metadata.DeletionTimestamp: not null })
-        {
-            return RestoreStep.Fail($"The claim {claim}, which has the restored data, was deleted");
-        }
+        return await AwaitConfirmationAsync(context, observed, plan, token);
+    }
 
-        if (RestoreReader.IsConfirmed(restore) && context.From.Survivor is null &&
-            await _preparation.TryPodAsync(context, observed.Recovery.Member, token) is { } rejected)
+    /// <summary>Returns the next state of a KvRestore that has a valid plan. The restore fails if its prepared volume
+    /// is gone, or if the plan is confirmed and the API server would reject the new member's pod.</summary>
+    private async Task<RestoreStep> AwaitConfirmationAsync(
+        RestoreContext context, ObservedRestore observed, KvRestorePlan plan, CancellationToken token)
+    {
+        V1KvRestore restore = context.Restore;
+        string claimName = ClusterLayout.VolumeNameOf(observed.Recovery.Member);
+        V1PersistentVolumeClaim? claim =
+            await client.GetAsync<V1PersistentVolumeClaim>(claimName, restore.Namespace(), token);
+        if (claim is null or { Metadata.DeletionTimestamp: not null })
+            return RestoreStep.Fail($"The claim {claimName}, which has the restored data, was deleted");
+
+        if (RestoreReader.IsConfirmed(restore) && context.From.Survivor is null)
         {
-            return rejected;
+            RestoreStep? rejected = await _preparation.TryPodAsync(context, observed.Recovery.Member, token);
+            if (rejected is not null)
+                return rejected;
         }
 
         if (context.From.Standby is not null && RestoreReader.IsConfirmed(restore) && !context.View.Desired.IsPaused)
@@ -169,17 +202,21 @@ public sealed class RestoreReconciler(
         });
     }
 
-    /// <summary>Null if the cluster has not begun the restore.</summary>
+    /// <summary>Derives a KvRestore's state from the cluster's status, once the cluster has begun to switch to the
+    /// restored data or a promotion is committed.</summary>
+    /// <returns>Null if the switch has not begun.</returns>
     private static RestoreStep? FollowSwitch(RestoreContext context)
     {
         (V1KvRestore restore, ClusterRecord record) = (context.Restore, context.View.Observed.Record);
         if (record.Recovery?.RestoreUid == restore.Uid())
             return new RestoreStep(RestorePhase.Switching, context.Layout.Cluster.Status.Message ?? "");
-        if (RestoreReader.IsCommitted(restore) && RestoreReader.Read(restore) is var due &&
-            RestoreChecks.WhyVoid(context.View, due) is null &&
-            RestoreChecks.VolumeOf(context.View, due.Recovery) is not null)
+        if (RestoreReader.IsCommitted(restore))
         {
-            return new RestoreStep(RestorePhase.Switching, restore.Status.Message ?? "");
+            // A committed promotion stays in Switching until the planner begins it, for as long as it still can begin.
+            ObservedRestore committed = RestoreReader.Read(restore);
+            bool isValid = RestoreChecks.WhyVoid(context.View, committed) is null;
+            if (isValid && RestoreChecks.VolumeOf(context.View, committed.Recovery) is not null)
+                return new RestoreStep(RestorePhase.Switching, restore.Status.Message ?? "");
         }
 
         if (record.LastRecovery is not { } last || last.RestoreUid != restore.Uid())
@@ -191,10 +228,10 @@ public sealed class RestoreReconciler(
 
         if (last.IsRestored && PromotionSteps.AwaitWrites(context) is { } waiting)
             return waiting;
+        if (last.IsRestored)
+            return new RestoreStep(RestorePhase.Done, last.Outcome);
         bool isWanted = RestoreReader.IsConfirmed(restore) && RestoreReader.IsAsked(restore, context.Layout);
-        return new RestoreStep(
-            last.IsRestored ? RestorePhase.Done : isWanted ? RestorePhase.Failed : RestorePhase.Withdrawn,
-            last.Outcome);
+        return new RestoreStep(isWanted ? RestorePhase.Failed : RestorePhase.Withdrawn, last.Outcome);
     }
 
     private static KvOldVolume[] OldVolumesOf(ClusterLayout layout) =>
@@ -217,7 +254,8 @@ public sealed class RestoreReconciler(
         string? member = null;
         if (context.From.OldVolumes is null)
         {
-            // The restored data holds its member's name, so no other member may get that number.
+            // Reserve a member number in the cluster's status. The restored data holds its member's name, so no other
+            // member may get that number.
             int serial = context.View.NextFreeSerial();
             await StatusWriter.SaveAsync(
                 client, context.Layout.Cluster, changed => changed.Status.NextMember = serial + 1, token);
@@ -233,10 +271,12 @@ public sealed class RestoreReconciler(
     private async Task<RestoreStep> AdmitPromotionAsync(RestoreContext context, CancellationToken token)
     {
         string member = StandbyRules.VolumeOf(context.View)!.Member;
-        await StatusWriter.SaveAsync(client, context.Layout.Cluster, changed => Note(changed.Status), token);
+        await StatusWriter.SaveAsync(client, context.Layout.Cluster, changed => RecordPromotion(changed.Status), token);
         return PromotionSteps.AwaitTrials(context) ?? PromotionSteps.Plan(context, member);
 
-        void Note(KvClusterStatus status)
+        // Reserves the member's number, and names the KvRestore in the cluster's status unless it is a drill. A new
+        // switchover also resets Promotable, so that it cannot rely on trials that ran before it.
+        void RecordPromotion(KvClusterStatus status)
         {
             PromotionMode? mode = context.From.Standby!.Mode;
             if (mode == PromotionMode.Switchover && status.Standby!.RestoreUid != context.Restore.Uid())
@@ -253,8 +293,12 @@ public sealed class RestoreReconciler(
         }
     }
 
-    /// <param name="step">Null for a restore that has already ended.</param>
-    private async Task SaveAsync(V1KvRestore restore, RestoreStep? step, KvOldVolume[] old, CancellationToken token)
+    /// <summary>Writes a KvRestore's status. If the phase changes, this method also publishes an event, and deletes the
+    /// restore's Jobs once the preparation is over.</summary>
+    /// <param name="step">The next state; null for a restore that has already ended, whose conditions are only
+    /// refreshed.</param>
+    private async Task SaveAsync(
+        V1KvRestore restore, RestoreStep? step, KvOldVolume[] oldVolumes, CancellationToken token)
     {
         V1KvRestore changed = KubernetesJson.Clone(restore);
         KvRestoreStatus status = changed.Status;
@@ -267,7 +311,7 @@ public sealed class RestoreReconciler(
             (status.Basis, status.Plan) = (step.Basis ?? status.Basis, step.Plan ?? status.Plan);
             (status.ObservedUid, status.StartedAt) = (restore.Uid(), status.StartedAt ?? now);
             status.EndedAt = RestoreReader.IsOver(changed) ? now : null;
-            status.OldVolumes = old.Length > 0 ? old : null;
+            status.OldVolumes = oldVolumes.Length > 0 ? oldVolumes : null;
             if (CallsOffSwitchover(restore, step.Phase))
                 status.UnsealKey = SealRequest.KeyOf(restore);
         }
@@ -283,8 +327,9 @@ public sealed class RestoreReconciler(
             await _jobs.DeleteAsync(restore.Namespace(), restore.Uid(), token);
     }
 
-    /// <summary>Whether a switchover ends before it has committed. Only then may it show the key that lets the source
-    /// write again. A status that a backup tool has copied from another object proves nothing.</summary>
+    /// <summary>Whether the next phase ends a switchover that has not been committed. Only then may the KvRestore show
+    /// the key that lifts the source seal and lets the source write again. The status must have been written for this
+    /// very object, because a status that a backup tool has copied from another object proves nothing.</summary>
     private static bool CallsOffSwitchover(V1KvRestore restore, RestorePhase next)
     {
         bool isUndecided = restore.Status is { Phase: RestorePhase.AwaitingConfirmation, Plan.SealRequest: not null };

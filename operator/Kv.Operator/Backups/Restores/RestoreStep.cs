@@ -2,7 +2,8 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Backups.Restores;
 
-/// <summary>The next state of a KvRestore. Its basis and its plan stay once they are set.</summary>
+/// <summary>The next state of a KvRestore, to be written to its status. If <see cref="Basis"/> or <see cref="Plan"/> is
+/// null, the status keeps the value that it already has.</summary>
 internal sealed record RestoreStep(RestorePhase Phase, string Message)
 {
     public KvRestoreBasis? Basis { get; init; }
