@@ -5,25 +5,29 @@ using Kv.Operator.Sites.Sealing;
 
 namespace Kv.Operator.Sites;
 
-/// <summary>What a cluster has to do for its pair of sites.</summary>
+/// <summary>The work that a cluster needs because it is a source or a standby in a pair of sites.</summary>
 internal enum SiteTask
 {
     None,
 
-    /// <summary>As a source: set or lift a seal.</summary>
+    /// <summary>The cluster is a source, and the seal that stops its writes must be set or lifted.</summary>
     KeepSeal,
 
-    /// <summary>Replay the source's archive, and report what a promotion would lack.</summary>
+    /// <summary>The cluster is a standby. It replays the source's archive, and reports what a promotion would
+    /// lack.</summary>
     StandBy,
 
-    /// <summary>Leave the volume to the recovery that promotes it.</summary>
+    /// <summary>The standby is being promoted. Its pod must stop, so that the first member can use its
+    /// volume.</summary>
     Yield,
 
-    /// <summary>After a promotion: mark the source as replaced.</summary>
+    /// <summary>The former standby has formed a cluster. If it was promoted, it writes a notice into the source's
+    /// archive, which tells the source that it is replaced.</summary>
     NotifySource,
 }
 
-/// <summary>Chooses the task from the cluster and the latest pass alone.</summary>
+/// <summary>Chooses a cluster's <see cref="SiteTask"/>. The choice depends only on the KvCluster and on what its latest
+/// reconcile pass has seen.</summary>
 internal static class SitePlan
 {
     public static SiteTask TaskOf(V1KvCluster cluster, PlanContext view)

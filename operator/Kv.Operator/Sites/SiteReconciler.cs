@@ -20,9 +20,10 @@ using Kv.Operator.Sites.Standbys;
 
 namespace Kv.Operator.Sites;
 
-/// <summary>Does a cluster's part in a pair of sites: it runs a standby and reports on it, marks the source as
-/// replaced after a promotion, and seals a source. It runs right after each pass of the cluster, and uses what that
-/// pass has seen. DESIGN.md explains why the two sites never accept writes at once.</summary>
+/// <summary>Does the work of a cluster that is a source or a standby: it runs a standby and reports its state, notifies
+/// the source after a promotion, and seals a source against writes. This reconciler runs right after each reconcile
+/// pass of the cluster, and uses what that pass has seen. DESIGN.md explains why the two sites never accept writes at
+/// once.</summary>
 public sealed class SiteReconciler(
     IKubernetesClient client,
     IClusterObjects cached,
@@ -41,17 +42,21 @@ public sealed class SiteReconciler(
 
     private DateTime Now => clock.GetUtcNow().UtcDateTime;
 
-    /// <returns>The requeue delay; null if the cluster's own is enough.</returns>
+    /// <returns>The delay after which this method should run again; null if the cluster's next regular pass is soon
+    /// enough.</returns>
     /// <exception cref="KubernetesException">The API server rejected a request; retry later.</exception>
     public async Task<TimeSpan?> ReconcileAsync(string @namespace, string name, CancellationToken token)
     {
-        V1KvCluster? seen = await cached.FindAsync(@namespace, name, token);
-        if (seen is null || clusters.ViewOf(seen) is not { } view || SitePlan.TaskOf(seen, view) == SiteTask.None)
+        V1KvCluster? cachedCluster = await cached.FindAsync(@namespace, name, token);
+        if (cachedCluster is null || clusters.ViewOf(cachedCluster) is not { } view)
+            return null;
+        if (SitePlan.TaskOf(cachedCluster, view) == SiteTask.None)
             return null;
 
-        // The cache may be behind, and a seal must never reach a cluster that was created again.
+        // The KvCluster is read again from the API server, because the cache may be stale. A seal must never reach a
+        // cluster that was deleted and created again under the same name.
         V1KvCluster? cluster = await client.GetAsync<V1KvCluster>(name, @namespace, token);
-        if (cluster is null || cluster.Uid() != seen.Uid() || cluster.Status.ObservedUid != cluster.Uid())
+        if (cluster is null || cluster.Uid() != cachedCluster.Uid() || cluster.Status.ObservedUid != cluster.Uid())
             return null;
 
         var layout = new ClusterLayout(cluster, defaults);
@@ -72,9 +77,12 @@ public sealed class SiteReconciler(
         return view.Observed.Record.Hibernation is null ? Soon : null;
     }
 
+    /// <summary>Runs one pass for a standby: keeps its volume and its pod, asks the pod for its report, moves the
+    /// standby off a dead node, and saves status.standby and the conditions Following and Promotable.</summary>
     private async Task<TimeSpan?> StandByAsync(ClusterLayout layout, PlanContext view, CancellationToken token)
     {
-        // With cached claims, a standby could get a second volume.
+        // The claims are read from the API server, because a stale cache could miss the standby's volume and cause a
+        // second volume to be created.
         V1PersistentVolumeClaim[] claims =
             [.. await new LiveObjects(client).VolumesOfAsync(layout.Namespace, layout.Name, token)];
         ObservedVolume[] volumes = [.. claims.Select(claim => ObservedStateReader.Read(claim, layout))];
@@ -91,28 +99,30 @@ public sealed class SiteReconciler(
         if (await FindRefusalAsync(mover.TakeAsync(step, layout, view, token)) is { } refusal)
             kept = kept with { Problem = refusal };
 
-        Assessment following =
-            kept.Problem is { } problem ? problem : StandbyReport.Assess(layout, standby?.Data);
+        Assessment following = kept.Problem ?? StandbyReport.Assess(layout, standby?.Data);
         Assessment promotable = await new PromotionNeeds(client, clock).CheckAsync(layout, view, standby, token);
+
+        // The status must not go on describing a volume that is gone, or that the standby is leaving.
         KvStandbyStatus known = (volume is null ? null : layout.Cluster.Status.Standby) ?? new KvStandbyStatus();
         KvStandbyStatus status = step == VolumeStep.Add
             ? new KvStandbyStatus { SourceId = known.SourceId, RestoreUid = known.RestoreUid }
             : StandbyReport.Merge(known, standby?.Data, Now);
-        V1Condition[] conditions =
-        [
-            ConditionOf(layout, PromotionSteps.Following, following),
-            ConditionOf(layout, PromotionSteps.Promotable, promotable),
-        ];
-        await SaveAsync(layout, status, conditions, token);
-        bool isSettling = following.Reason == nameof(StandbyState.Starting) || HasJustBegun(conditions[1]);
+        V1Condition followingCondition = ConditionOf(layout, PromotionSteps.Following, following);
+        V1Condition promotableCondition = ConditionOf(layout, PromotionSteps.Promotable, promotable);
+        await SaveAsync(layout, status, [followingCondition, promotableCondition], token);
+
+        bool isSettling = following.Reason == nameof(StandbyState.Starting) || HasTrialJustBegun(promotableCondition);
         return isSettling ? 2 * Soon : null;
     }
 
-    /// <summary>Most trials take a few seconds.</summary>
-    private bool HasJustBegun(V1Condition promotable) =>
+    /// <summary>Whether the condition Promotable has been waiting for a trial pod or Job for less than a minute. Most
+    /// trials take only a few seconds, so the caller checks again soon.</summary>
+    private bool HasTrialJustBegun(V1Condition promotable) =>
         promotable.Reason is PromotionSteps.MemberUntried or PromotionSteps.ArchiveUntried &&
         Now - promotable.LastTransitionTime < TimeSpan.FromMinutes(1);
 
+    /// <summary>Awaits a change to Kubernetes objects. Returns the problem if the change was refused or blocked, and
+    /// null if it succeeded.</summary>
     private static async Task<Assessment?> FindRefusalAsync(Task change)
     {
         try
@@ -146,21 +156,27 @@ public sealed class SiteReconciler(
                 return;
             }
 
-            // What the status says about a deleted volume must be gone before the next one exists.
+            // The standby has no volume. The new volume is created only once the status has no revision, because the
+            // revision of a deleted volume must not be taken for the new volume's.
             await _keeper.StopAsync(layout, token);
             if (layout.Cluster.Status.Standby is { Revision: null })
                 await _keeper.CreateVolumeAsync(layout, view, token);
         }
     }
 
+    /// <summary>Asks the standby's pod for its report. Returns null if no pod with an address uses the given volume, or
+    /// if the pod does not answer.</summary>
     private async Task<ReportingStandby?> AskAsync(V1Pod? pod, ObservedVolume? volume, CancellationToken token)
     {
-        if (volume is null || pod?.Status?.PodIP is not { Length: > 0 } address || !StandbyPod.Uses(pod, volume.Member))
+        if (volume is null || pod?.Status?.PodIP is not { Length: > 0 } address)
+            return null;
+        if (!StandbyPod.Uses(pod, volume.Member))
             return null;
         StandbyStatus? data = await standbys.AskStandbyAsync(address, token);
         return data is null ? null : new ReportingStandby(pod, volume.Member, data);
     }
 
+    /// <summary>Stops the standby's pod during a promotion, so that the first member can use its volume.</summary>
     private async Task<TimeSpan?> YieldAsync(ClusterLayout layout, PlanContext view, CancellationToken token)
     {
         await _keeper.StopAsync(layout, token);
@@ -168,15 +184,16 @@ public sealed class SiteReconciler(
         if (view.HasFormed || StandbyRules.VolumeOf(view) is not { } volume)
             return null;
 
-        // A forced promotion may wait for more space.
+        // The volume must still be able to grow, because a forced promotion may be waiting for more space.
         string name = ClusterLayout.VolumeNameOf(volume.Member);
         if (await client.GetAsync<V1PersistentVolumeClaim>(name, layout.Namespace, token) is { } claim)
             await _keeper.GrowAsync(layout, claim, token);
         return null;
     }
 
-    /// <summary>The status lags behind the standby. The mark needs the exact revision, after which writes are lost.
-    /// </summary>
+    /// <summary>Copies the exact revision at which the standby was promoted from the first member's pod into the
+    /// status, whose own figure lags behind. The notice to the source needs the exact revision, because the source's
+    /// writes after that revision are lost.</summary>
     private async Task NoteRevisionAsync(ClusterLayout layout, PlanContext view, CancellationToken token)
     {
         if (view.Observed.Record.Recovery is not { Source: RecoverySource.Standby } recovery)
@@ -186,7 +203,9 @@ public sealed class SiteReconciler(
             await StatusWriter.SaveAsync(client, layout.Cluster, next => next.Status.Standby?.Revision = exact, token);
     }
 
-    // The source's bucket may be down with its region, so this comes after the promotion, and is tried until it works.
+    /// <summary>Runs the Job that writes the notice "this cluster is replaced" into the source's archive, and clears
+    /// status.standby when that is done. The source's bucket may be down together with its region, so the notice is
+    /// written after the promotion, and is retried until it succeeds.</summary>
     private async Task<TimeSpan?> NotifySourceAsync(ClusterLayout layout, CancellationToken token)
     {
         await _keeper.StopAsync(layout, token);
@@ -195,7 +214,8 @@ public sealed class SiteReconciler(
 
         V1Condition? before = StatusWriter.ConditionOf(layout.Cluster, Notified);
         bool wasPromoted = status.RestoreUid is { } uid && uid == layout.Cluster.Status.LastRecovery?.RestoreUid;
-        if ((before is null && !wasPromoted) || layout.Spec.Standby is null)
+        bool isNoticeDue = wasPromoted || before is not null;
+        if (!isNoticeDue || layout.Spec.Standby is null)
         {
             await SaveAsync(layout, status: null, [], token);
             return null;

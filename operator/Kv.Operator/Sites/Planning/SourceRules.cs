@@ -3,11 +3,13 @@ using Kv.Operator.Clusters.Planning.Context;
 
 namespace Kv.Operator.Sites.Planning;
 
-/// <summary>Takes a source out of service once a standby has replaced it. It is sealed, its archiver stores the last
-/// writes, and it hibernates. On request it then becomes a standby. No volume is deleted.</summary>
+/// <summary>The rules that take a source cluster out of service once a promoted standby has replaced it. The source is
+/// sealed against writes, its archiver stores the last writes, and then the source hibernates. If the spec asks for it,
+/// the source then becomes a standby itself. No volume is deleted.</summary>
 public static class SourceRules
 {
-    /// <summary>Until it stops, the source answers reads with old data, so the archiver gets only this long.</summary>
+    /// <summary>How long a replaced source waits for its archiver to store the last writes. The wait is limited because
+    /// the source answers reads with outdated data until its members stop.</summary>
     private static readonly TimeSpan LastWritesMax = TimeSpan.FromMinutes(2);
 
     public static ClusterAction? BecomeStandby(PlanContext context) =>
@@ -27,15 +29,17 @@ public static class SourceRules
             : null;
     }
 
-    /// <summary>After a forced promotion, only this cluster has its last writes. In the archive, a person can read them
-    /// without starting a member.</summary>
-    /// <returns>Null if the members may stop.</returns>
+    /// <summary>Keeps a replaced source running until its archiver has stored the last writes. After a forced
+    /// promotion, only the source has those writes, and in the archive a person can read them without starting a
+    /// member.</summary>
+    /// <returns>An action that waits; null if this rule does not keep the members from stopping.</returns>
     internal static ClusterAction? AwaitLastWrites(PlanContext context)
     {
         if (context.Desired is not { StopsItself: true, SourceNotice: { } notice })
             return null;
 
-        // Without a quorum it serves no client. Its members may only be starting, with their whole site.
+        // Waiting for a quorum does no harm, because a cluster without a quorum serves no client. The members may only
+        // be starting up, together with their whole site.
         if (!context.Quorum.Holds || context.LeaderAnswer is not { } leader)
             return context.Desired.BecomesStandby ? null : context.Wait("a quorum, to archive the last writes");
 
@@ -51,9 +55,12 @@ public static class SourceRules
             $"spec.standby with setAside: \"{context.Observed.Record.ClusterId:x}\".";
         if (context.Observed.Record.Hibernation is { ExplainsSilence: true })
             return $"A standby has replaced this cluster, so it has stopped. {wayBack}";
-        string state = context.Desired.Seal is not null ? "is sealed"
-            : context.Quorum.Holds ? "still takes writes"
-            : "may take writes again";
+        string state = context switch
+        {
+            { Desired.Seal: not null } => "is sealed",
+            { Quorum.Holds: true } => "still takes writes",
+            _ => "may take writes again",
+        };
         return $"A standby has replaced this cluster, which {state}. Keep clients away. {wayBack}";
     }
 }

@@ -11,21 +11,23 @@ using Kv.Operator.Sites.Standbys;
 
 namespace Kv.Operator.Sites.Promotions;
 
-/// <summary>Runs the Jobs that try what a promoted cluster must write: its own archive, and the mark in the source's.
-/// Each is repeated when its settings or credentials change, and for each promotion.</summary>
+/// <summary>Runs the Jobs that test in advance whether a promoted cluster could write to its buckets. Such a cluster
+/// must write its own archive, and a notice in the source's archive that says that the source is replaced. Each Job is
+/// repeated when its settings or credentials change, and for each promotion.</summary>
 internal sealed class BucketTrials(IKubernetesClient client, TimeProvider clock)
 {
     private readonly FolderJobs _jobs = new(client, clock);
 
-    /// <returns>Why the archive would not work, or that the trial has not ended; null if it has passed.</returns>
+    /// <returns>A message that says why the cluster could not write its own archive, or that the test is still running.
+    /// Null if the test has passed, or if the cluster has no archive.</returns>
     public async Task<string?> TryArchiveAsync(ClusterLayout layout, V1Pod standby, CancellationToken token)
     {
         if (layout.ArchiveDestination is not { } destination)
             return null;
         BackupFolder folder = ArchiverPod.FolderOf(layout);
         DestinationState state = await DestinationState.ReadAsync(client, folder, token);
-        string? promotion = layout.Cluster.Status.Standby?.RestoreUid;
-        var record = new TrialRecord(standby, "archive", ShortHash.Of($"{state.AccessHash} {promotion}"));
+        string? restoreUid = layout.Cluster.Status.Standby?.RestoreUid;
+        var record = new TrialRecord(standby, "archive", ShortHash.Of($"{state.AccessHash} {restoreUid}"));
         if (record.HasPassed)
             return null;
 
@@ -35,23 +37,29 @@ internal sealed class BucketTrials(IKubernetesClient client, TimeProvider clock)
         if (outcome.Failure is { } failure)
             return $"{place} cannot be used: {failure.Message.TrimEnd('.')}.";
         if (JobResult.Parse<MissingRights>(outcome.Output) is not { } missing)
-            return $"{place} is being tried{(outcome.Delay is { } why ? $": {why.TrimEnd('.')}" : "")}.";
+        {
+            string delay = outcome.Delay is { } why ? $": {why.TrimEnd('.')}" : "";
+            return $"{place} is being tried{delay}.";
+        }
 
-        // Without the right to delete, the archive only grows.
+        // A missing right to delete does not fail the test, because the archive still works without that right. The
+        // archive then only keeps growing.
         if ((missing.Write ?? missing.Read ?? missing.List) is { } right)
             return $"{place} denies access. The credentials lack {right}.";
-        await PassAsync(record, outcome, token);
+        await RecordPassAndDeleteJobAsync(record, outcome, token);
         return null;
     }
 
-    /// <returns>Why the mark would not stop the source; null if it would.</returns>
+    /// <returns>A message that says why a notice in the source's archive would not stop the source after a promotion,
+    /// or that the test is still running. Null if the test has passed.</returns>
     public async Task<string?> TryNoticeAsync(ClusterLayout layout, ReportingStandby standby, CancellationToken token)
     {
-        const string Cost = "After a forced promotion, the source would go on taking writes.";
+        const string Consequence = "After a forced promotion, the source would go on taking writes.";
         BackupFolder folder = SourceNotice.FolderOf(layout);
         DestinationState state = await DestinationState.ReadAsync(client, folder, token);
 
-        // A forced promotion comes without notice, and a bucket's policy can change unseen. So this is tried daily.
+        // The day is part of the hash, so that the test is repeated daily. A forced promotion comes without warning,
+        // and a bucket's policy can change without the operator seeing it.
         string?[] inputs =
         [
             state.AccessHash, standby.Pod.Uid(), layout.Cluster.Status.Standby?.RestoreUid,
@@ -64,16 +72,18 @@ internal sealed class BucketTrials(IKubernetesClient client, TimeProvider clock)
         V1Job job = SourceNotice.BuildTrial(layout, $"mrk-{record.Hash}", standby.Data.ClusterId);
         FolderOutcome outcome = await _jobs.RunAsync(folder, job, token);
         if (outcome.Failure is { } failure)
-            return $"The source's archive could not be marked: {failure.Message.TrimEnd('.')}. {Cost}";
+            return $"The source's archive could not be marked: {failure.Message.TrimEnd('.')}. {Consequence}";
+
+        // The command "kubectl kv standby" waits while the status shows the following message.
         if (outcome.Output is null)
-            return "A Job tries whether the source's archive can be marked."; // kubectl kv standby waits for it
+            return "A Job tries whether the source's archive can be marked.";
         if (!SourceNotice.Stops(outcome.Output))
-            return $"The Secret {StandbyPod.IdentityOf(layout)} has no key with which to sign the mark. {Cost}";
-        await PassAsync(record, outcome, token);
+            return $"The Secret {StandbyPod.IdentityOf(layout)} has no key with which to sign the mark. {Consequence}";
+        await RecordPassAndDeleteJobAsync(record, outcome, token);
         return null;
     }
 
-    private async Task PassAsync(TrialRecord record, FolderOutcome outcome, CancellationToken token)
+    private async Task RecordPassAndDeleteJobAsync(TrialRecord record, FolderOutcome outcome, CancellationToken token)
     {
         await record.NotePassAsync(client, token);
         if (outcome.Job is { } finished)

@@ -15,9 +15,10 @@ using Kv.Operator.Sites.Standbys;
 
 namespace Kv.Operator.Sites.Promotions;
 
-/// <summary>Finds out whether a standby's site has a place for every member, and the images, volumes and variables
-/// that the spec adds to them. Only the scheduler and a kubelet can tell, so a <see cref="TrialPod"/> stands in for
-/// each member but the first, all at once. That is repeated after each change, and for each promotion.</summary>
+/// <summary>Finds out whether a standby's site can schedule every member, and has the images, volumes and variables
+/// that the spec adds to the members' pods. Only the scheduler and a kubelet can tell, so one <see cref="TrialPod"/> is
+/// created for each member except the first, and all of them exist at the same time. The trial is repeated after each
+/// change of the members' template or number, and for each promotion.</summary>
 internal sealed class MemberTrial(IKubernetesClient client, TimeProvider clock)
 {
     private const string Skip = "kvoperator.io/skip-standby-trial";
@@ -26,14 +27,15 @@ internal sealed class MemberTrial(IKubernetesClient client, TimeProvider clock)
 
     private readonly ToolPodKeeper _pods = new(client, clock);
 
-    /// <returns>What is known to be missing, or that the trial has not ended; null if it has passed.</returns>
+    /// <returns>A message that names a trial pod which has not started, with the cause if that is known. Null if the
+    /// trial has passed, or if no trial is needed.</returns>
     public async Task<string?> RunAsync(
         ClusterLayout layout, PlanContext view, ReportingStandby standby, CancellationToken token)
     {
         string[] names = NamesOf(layout);
-        string? promotion = layout.Cluster.Status.Standby?.RestoreUid;
+        string? restoreUid = layout.Cluster.Status.Standby?.RestoreUid;
         var record = new TrialRecord(
-            standby.Pod, "template", ShortHash.Of($"{MemberPod.HashOf(layout)} {names.Length} {promotion}"));
+            standby.Pod, "template", ShortHash.Of($"{MemberPod.HashOf(layout)} {names.Length} {restoreUid}"));
         if (record.HasPassed || names.Length == 0)
         {
             await _pods.StopAsync(layout, StandbyPod.TrialLabelOf(layout), token);
@@ -46,10 +48,12 @@ internal sealed class MemberTrial(IKubernetesClient client, TimeProvider clock)
         foreach (V1Pod outdated in live.Except(current))
             await client.DeleteAsync(outdated, token);
 
-        // A pod that is ending still holds its place and its share of a quota.
+        // New trial pods wait until the outdated pods are gone, because a terminating pod still holds its place on a
+        // node and its share of a quota.
         if (found.Length > current.Length)
             return Describe(names[0], cause: null);
-        if (names.Except(current.Select(pod => pod.Name())).ToArray() is [_, ..] missing)
+        string[] missing = [.. names.Except(current.Select(pod => pod.Name()))];
+        if (missing.Length > 0)
             return await CreateAsync(layout, view, standby.Member, missing, record.Hash, token);
         if (Array.Find(current, pod => !HasPassed(pod, layout)) is { } waiting)
             return Describe(waiting.Name(), PullError.Of(waiting) ?? CauseOf(waiting.Status));
@@ -59,6 +63,9 @@ internal sealed class MemberTrial(IKubernetesClient client, TimeProvider clock)
         return null;
     }
 
+    /// <summary>Returns the names of the trial pods: one for each member except the first. A cluster with a single
+    /// member gets a trial pod only if its spec adds something to the pod. There are none if an annotation turns the
+    /// trial off.</summary>
     private static string[] NamesOf(ClusterLayout layout)
     {
         if (layout.Cluster.GetAnnotation(Skip) == "true")
@@ -75,13 +82,13 @@ internal sealed class MemberTrial(IKubernetesClient client, TimeProvider clock)
     private async Task<string> CreateAsync(
         ClusterLayout layout, PlanContext view, string member, string[] names, string hash, CancellationToken token)
     {
-        V1Pod real = MemberPod.Build(layout, member, PodStart.Succeed, "", isServing: false);
-        real = await new DefaultMemory(client).AddAsync(real, layout, view.Observed.Volumes, token);
+        V1Pod memberPod = MemberPod.Build(layout, member, PodStart.Succeed, "", isServing: false);
+        memberPod = await new DefaultMemory(client).AddAsync(memberPod, layout, view.Observed.Volumes, token);
         foreach (string name in names)
         {
             try
             {
-                V1Pod trial = TrialPod.Build(layout, KubernetesJson.Clone(real), name, hash);
+                V1Pod trial = TrialPod.Build(layout, KubernetesJson.Clone(memberPod), name, hash);
                 await client.CreateAsync(trial, OwnWrites.Real, token);
             }
             catch (KubernetesException exception) when (exception.IsRefusal || exception.IsAlreadyExists)
@@ -93,7 +100,9 @@ internal sealed class MemberTrial(IKubernetesClient client, TimeProvider clock)
         return Describe(names[0], cause: null);
     }
 
-    // A kubelet may have rejected or evicted the pod for a reason that has passed.
+    /// <summary>Whether a trial pod can be kept. A pod with other settings must be replaced. A failed pod is replaced
+    /// too once it is five minutes old, because a kubelet may have rejected or evicted it for a temporary
+    /// reason.</summary>
     private bool IsCurrent(V1Pod trial, string hash)
     {
         TimeSpan? age = clock.GetUtcNow().UtcDateTime - trial.CreationTimestamp();
@@ -101,22 +110,45 @@ internal sealed class MemberTrial(IKubernetesClient client, TimeProvider clock)
         return trial.GetAnnotation(Names.TemplateHash) == hash && !isRetryDue;
     }
 
-    private static bool HasAdditions(KvClusterSpec spec) => spec is { Env.Count: > 0 } or { Auth.Jwt: not null } ||
-        spec.Pod is { Containers.Count: > 0 } or { InitContainers.Count: > 0 } or { Volumes.Count: > 0 };
+    /// <summary>Whether the spec gives the members variables, a JWT key, containers or volumes that the standby's own
+    /// pod does not test.</summary>
+    private static bool HasAdditions(KvClusterSpec spec)
+    {
+        if (spec.Env is { Count: > 0 } || spec.Auth?.Jwt is not null)
+            return true;
+        return spec.Pod is { Containers.Count: > 0 } or { InitContainers.Count: > 0 } or { Volumes.Count: > 0 };
+    }
 
-    // Without additions, the standby's own pod has shown all but the place.
-    private static bool HasPassed(V1Pod trial, ClusterLayout layout) => HasAdditions(layout.Spec)
-        ? trial.Status.ContainerStatuses is [_, ..] all && all.All(HasPassed)
-        : trial.Spec.NodeName is { Length: > 0 } && trial.Status.Phase != "Failed";
+    private static bool HasPassed(V1Pod trial, ClusterLayout layout)
+    {
+        if (HasAdditions(layout.Spec))
+            return trial.Status.ContainerStatuses is [_, ..] containers && containers.All(HasPassed);
 
-    // The runtime looks for the command once it has the image, the mounts and the variables. containerd has given the
-    // container an ID by then, but CRI-O has not.
+        // The spec adds nothing to the members' pods, so the standby's own pod has already tested everything except
+        // scheduling. The trial pod therefore only needs to get a node.
+        bool isScheduled = !string.IsNullOrEmpty(trial.Spec.NodeName);
+        return isScheduled && trial.Status.Phase != "Failed";
+    }
+
+    /// <summary>Whether the container runtime has come as far as looking for the trial's command, which it does only
+    /// once it has the image, the mounts and the variables. containerd has given the container an ID by then. CRI-O has
+    /// not, so its error message about the missing command counts too.</summary>
     private static bool HasPassed(V1ContainerStatus container) => container.ContainerID is { Length: > 0 } ||
         container.State?.Waiting?.Message?.Contains(TrialPod.Command, StringComparison.Ordinal) == true;
 
-    private static string? CauseOf(V1PodStatus? status) => (status?.ContainerStatuses ?? [])
-        .Where(each => !HasPassed(each)).Select(each => each.State?.Waiting?.Message).Append(status?.Message)
-        .Concat(status?.Conditions?.Where(each => each.Type is "PodScheduled" or "Initialized")
-            .Select(each => each.Message) ?? [])
-        .FirstOrDefault(each => !string.IsNullOrEmpty(each));
+    /// <summary>Returns Kubernetes' explanation of why a trial pod has not started; null if the pod's status has none.
+    /// </summary>
+    private static string? CauseOf(V1PodStatus? status)
+    {
+        if (status is null)
+            return null;
+        IEnumerable<string?> containerMessages = (status.ContainerStatuses ?? [])
+            .Where(container => !HasPassed(container))
+            .Select(container => container.State?.Waiting?.Message);
+        IEnumerable<string?> conditionMessages = (status.Conditions ?? [])
+            .Where(condition => condition.Type is "PodScheduled" or "Initialized")
+            .Select(condition => condition.Message);
+        return containerMessages.Append(status.Message).Concat(conditionMessages)
+            .FirstOrDefault(message => !string.IsNullOrEmpty(message));
+    }
 }

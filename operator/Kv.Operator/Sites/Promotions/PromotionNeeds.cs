@@ -14,42 +14,49 @@ using Kv.Operator.Sites.Standbys;
 
 namespace Kv.Operator.Sites.Promotions;
 
-/// <summary>Finds out beforehand what a promotion would lack, for the condition Promotable.</summary>
+/// <summary>Checks whether a standby has everything that its promotion would need. The result becomes the condition
+/// Promotable.</summary>
 internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider clock)
 {
-    /// <param name="standby">Null if no pod has reported.</param>
+    /// <param name="standby">The standby's pod with its report; null if no pod has answered in this pass.</param>
     public async Task<Assessment> CheckAsync(
         ClusterLayout layout, PlanContext view, ReportingStandby? standby, CancellationToken token)
     {
         bool hasAuth = standby?.Data.IsAuthEnabled ?? layout.Cluster.Status.Standby?.AuthEnabled == true;
-        List<Assessment> lacks = [];
+        List<Assessment> problems = [];
         if (await FindLoginProblemAsync(layout, hasAuth, token) is { } problem)
-            lacks.Add(Assessment.Problem(PromotionSteps.LoginMissing, problem));
+            problems.Add(Assessment.Problem(PromotionSteps.LoginMissing, problem));
         if (standby is null)
         {
-            return lacks is [var only]
+            return problems is [var only]
                 ? only
                 : Assessment.Unknown("Starting", "It is not known what a promotion would lack.");
         }
 
-        lacks.AddRange(LacksOf(layout, view, standby.Data));
-        lacks.AddRange(await ReadLacksAsync(layout, view, standby, token));
+        problems.AddRange(ProblemsInReport(layout, view, standby.Data));
+        problems.AddRange(await ReadProblemsAsync(layout, view, standby, token));
 
-        // These come last. A switchover waits for them, but only if nothing else is missing.
-        if (await new MemberTrial(client, clock).RunAsync(layout, view, standby, token) is { } ofMember)
-            lacks.Add(Assessment.Problem(PromotionSteps.MemberUntried, ofMember));
-        if (await new BucketTrials(client, clock).TryArchiveAsync(layout, standby.Pod, token) is { } ofArchive)
-            lacks.Add(Assessment.Problem(PromotionSteps.ArchiveUntried, ofArchive));
+        // The problems of the trial pods and Jobs are added last, because the first problem supplies the condition's
+        // reason. A switchover waits for an unfinished trial, but only if nothing else is missing.
+        string? memberProblem = await new MemberTrial(client, clock).RunAsync(layout, view, standby, token);
+        if (memberProblem is not null)
+            problems.Add(Assessment.Problem(PromotionSteps.MemberUntried, memberProblem));
+        string? archiveProblem = await new BucketTrials(client, clock).TryArchiveAsync(layout, standby.Pod, token);
+        if (archiveProblem is not null)
+            problems.Add(Assessment.Problem(PromotionSteps.ArchiveUntried, archiveProblem));
 
         List<string> warnings = await WarningsAsync(layout, standby, token);
-        return lacks is [var first, ..]
-            ? Assessment.False(first.Reason, string.Join(' ', lacks.Select(each => each.Message).Concat(warnings)))
-            : Assessment.True(
-                warnings.Count > 0 ? "WithWarnings" : "Prepared",
-                string.Join(' ', warnings.Prepend("The standby can be promoted.")));
+        if (problems.Count > 0)
+        {
+            IEnumerable<string> messages = problems.Select(each => each.Message).Concat(warnings);
+            return Assessment.False(problems[0].Reason, string.Join(' ', messages));
+        }
+
+        string reason = warnings.Count > 0 ? "WithWarnings" : "Prepared";
+        return Assessment.True(reason, string.Join(' ', warnings.Prepend("The standby can be promoted.")));
     }
 
-    private static IEnumerable<Assessment> LacksOf(ClusterLayout layout, PlanContext view, StandbyStatus data)
+    private static IEnumerable<Assessment> ProblemsInReport(ClusterLayout layout, PlanContext view, StandbyStatus data)
     {
         if (data.Revision is null || data.State is StandbyState.VolumeDamaged or StandbyState.HashMismatch)
             yield return Assessment.Problem("NoData", "The standby has no sound data.");
@@ -84,23 +91,24 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
         return [.. destinations.Where(each => each.Value is { Encryption: null }).Select(each => each.Key)];
     }
 
-    /// <summary>The lacks that only the API server can show.</summary>
-    private async Task<List<Assessment>> ReadLacksAsync(
+    /// <summary>Returns the problems for a promotion that can be found only by asking the API server: a member's pod
+    /// would be rejected, a quota has no room for the volumes, or the KvUsers differ from the source's.</summary>
+    private async Task<List<Assessment>> ReadProblemsAsync(
         ClusterLayout layout, PlanContext view, ReportingStandby standby, CancellationToken token)
     {
-        List<Assessment> lacks = [];
+        List<Assessment> problems = [];
         if (await new RestorePreparation(client, clock).TryPodAsync(layout, view, standby.Member, token) is { } refused)
         {
-            lacks.Add(Assessment.Problem(
+            problems.Add(Assessment.Problem(
                 "NotAllowed", $"The API server would reject a member's pod: {refused.Status.Message}."));
         }
 
         string? storageClass = StandbyRules.VolumeOf(view)?.StorageClass;
         if (await VolumeQuota.FindShortageAsync(client, layout, storageClass, token) is { } shortage)
-            lacks.Add(Assessment.Problem("NotAllowed", shortage));
+            problems.Add(Assessment.Problem("NotAllowed", shortage));
         if (UserDifferences.Describe(standby.Data, await ListUsersAsync(layout, token)) is { } differences)
-            lacks.Add(Assessment.Problem("UsersMissing", differences));
-        return lacks;
+            problems.Add(Assessment.Problem("UsersMissing", differences));
+        return problems;
     }
 
     private async Task<V1KvUser[]> ListUsersAsync(ClusterLayout layout, CancellationToken token)
@@ -109,7 +117,8 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
         return [.. all.Where(user => user.Spec.Cluster == layout.Name && user.DeletionTimestamp() is null)];
     }
 
-    /// <summary>What a person should know, although earlier releases have switched over in spite of it.</summary>
+    /// <summary>Returns the warnings that a person should read before a promotion. These do not prevent the promotion,
+    /// because earlier releases allowed a switchover in the same situations.</summary>
     private async Task<List<string>> WarningsAsync(
         ClusterLayout layout, ReportingStandby standby, CancellationToken token)
     {
@@ -127,14 +136,16 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
                 "The standby's image is older than 10.5.0. So it takes writes on one volume, leases do not wait for " +
                 "their clients, and the source does not stop by itself.");
         }
-        else if (await new BucketTrials(client, clock).TryNoticeAsync(layout, standby, token) is { } ofNotice)
+        else if (await new BucketTrials(client, clock).TryNoticeAsync(layout, standby, token) is { } noticeWarning)
         {
-            warnings.Add(ofNotice);
+            warnings.Add(noticeWarning);
         }
 
         return warnings;
     }
 
+    /// <summary>Returns a warning if the promoted cluster would have no archive, would send snapshots to the source's
+    /// bucket, or would lack the key to its own archive; otherwise null.</summary>
     private async Task<string?> FindBackupGapAsync(ClusterLayout layout, CancellationToken token)
     {
         if (layout.ArchiveDestination is not { } archive)
@@ -150,6 +161,8 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
         return keys.Lack(archive.Encryption.Recipients) ? keys.Mismatch : null;
     }
 
+    /// <summary>Returns the reason why the operator could not log in to the promoted cluster, or would turn its
+    /// authentication off; null if there is no such problem.</summary>
     private async Task<string?> FindLoginProblemAsync(ClusterLayout layout, bool hasAuth, CancellationToken token)
     {
         if (hasAuth && layout.Spec.Auth?.Enabled == false)
@@ -161,10 +174,18 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
             : null;
     }
 
+    /// <summary>Whether clients can keep their TLS settings after a promotion: either both clusters share a CA, or
+    /// neither uses TLS for clients.</summary>
     private async Task<bool> HasSameAuthorityAsync(ClusterLayout layout, StandbyStatus data, CancellationToken token)
     {
         if (data.Authorities is null || !layout.HasClientTls)
-            return data.Release is null || (data.Authorities is null && !layout.HasClientTls);
+        {
+            // If the standby has not even learned the source's release, the source's TLS settings are unknown too.
+            bool isSourceUnknown = data.Release is null;
+            bool areBothPlainText = data.Authorities is null && !layout.HasClientTls;
+            return isSourceUnknown || areBothPlainText;
+        }
+
         V1Secret? own = await client.GetAsync<V1Secret>(layout.ClientTlsSecret, layout.Namespace, token);
         return Thumbprints.Of(own?.Text("ca.crt") ?? "").Intersect(data.Authorities.Split(',')).Any();
     }

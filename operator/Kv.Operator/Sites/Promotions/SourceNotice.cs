@@ -13,18 +13,23 @@ using Kv.Operator.Sites.Standbys;
 
 namespace Kv.Operator.Sites.Promotions;
 
-/// <summary>Builds and judges the Jobs that mark the source's archive as replaced. The mark names the successor, and
-/// is signed with the archive's private key, so that write access to the bucket cannot stop a cluster.</summary>
+/// <summary>Builds the Jobs that write the source notice, and interprets their results. The notice is a file in the
+/// source's archive which says that a promoted standby has replaced the source, and names that successor. The notice is
+/// signed with the archive's private key, so that write access to the bucket alone is not enough to stop a
+/// cluster.</summary>
 internal static class SourceNotice
 {
     private static readonly TimeSpan BetweenAttempts = TimeSpan.FromSeconds(15);
-    private static readonly TimeSpan HurryFor = TimeSpan.FromDays(3);
+    private static readonly TimeSpan QuickRetriesFor = TimeSpan.FromDays(3);
 
-    /// <summary>The command lists the whole archive, which can have millions of files. It gives up by itself if the
-    /// bucket does not answer, so this long limit does not delay the next attempt.</summary>
+    /// <summary>The time limit of a Job that writes the notice. The limit is long because the Job lists the whole
+    /// archive, which can have millions of files. The limit does not delay a retry, because the Job fails by itself if
+    /// the bucket does not answer.</summary>
     private static readonly TimeSpan RunMax = TimeSpan.FromHours(1);
 
-    /// <summary>A standby may have credentials that only read. Those of its own archive can write.</summary>
+    /// <summary>Returns the folder whose credentials the notice's Job uses. If the cluster's own archive is in the same
+    /// store as the source's, the Job uses that archive's credentials, because they can write. The credentials in
+    /// spec.standby may only allow reading.</summary>
     public static BackupFolder FolderOf(ClusterLayout layout)
     {
         var source = StoreAccess.Of(layout.Spec.Standby!.Destination);
@@ -32,7 +37,8 @@ internal static class SourceNotice
         return sharesStore ? ArchiverPod.FolderOf(layout) : StandbyPod.FolderOf(layout);
     }
 
-    /// <summary>The facts are not flags, because the image of an earlier release would reject those.</summary>
+    /// <summary>Builds the Job that writes the notice. The successor's ID and the revision of the promotion are passed
+    /// as environment variables, because the image of an earlier release would reject unknown flags.</summary>
     public static V1Job Build(ClusterLayout layout, KvStandbyStatus promoted)
     {
         string name = $"mark-{ShortHash.Of($"{layout.Uid} {promoted.SourceId}")}"[..12];
@@ -44,10 +50,13 @@ internal static class SourceNotice
         return job;
     }
 
+    /// <summary>Builds a Job that tests in a dry run whether the notice could be written.</summary>
     public static V1Job BuildTrial(ClusterLayout layout, string name, string? sourceId) =>
         Build(layout, name, [$"--cluster-id={sourceId}", "--dry-run"]);
 
-    /// <param name="before">The condition SourceNotified. A failure stays visible during the next attempt.</param>
+    /// <summary>Turns the outcome of the notice's Job into the assessment for the condition SourceNotified.</summary>
+    /// <param name="before">The present condition SourceNotified, if any. A failure that it reports stays visible while
+    /// the next attempt runs.</param>
     public static Assessment Assess(FolderOutcome outcome, string? sourceId, V1Condition? before)
     {
         string marked = $"The archive of {sourceId} says that it was replaced.";
@@ -63,19 +72,24 @@ internal static class SourceNotice
         };
     }
 
-    /// <summary>The source's bucket may return together with the source, which takes writes until it is marked. After
-    /// a few days, a failed Job is left to expire, which takes five minutes.</summary>
+    /// <summary>Whether a failed Job should be deleted now, so that the next attempt to write the notice starts.
+    /// Retries are quick, because the source may come back together with its bucket, and takes writes until it sees the
+    /// notice. After three days of failures, a failed Job is instead left to expire, which takes five
+    /// minutes.</summary>
     public static bool IsRetryDue(FolderOutcome outcome, V1Condition? before, DateTime now)
     {
         DateTime? created = outcome.Job?.CreationTimestamp();
         return outcome.Failure is not null && now - created >= BetweenAttempts &&
-            now - before?.LastTransitionTime < HurryFor;
+            now - before?.LastTransitionTime < QuickRetriesFor;
     }
 
-    /// <summary>Whether the Job's result says that the mark stops the source. Otherwise it only warns.</summary>
+    /// <summary>Whether the Job's output says that the notice makes the source stop. False means that the source only
+    /// shows a warning for the notice.</summary>
     public static bool Stops(string output) => JobResult.Parse<NoticeResult>(output)?.Stops == true;
 
-    /// <summary>The last revision of the source that a promoted member has; null if its pod does not say.</summary>
+    /// <summary>Returns the last revision of the source that the promoted member has, as reported by the init container
+    /// that promoted its volume. Returns null if that container has not succeeded, or has reported no
+    /// revision.</summary>
     public static long? RevisionIn(V1Pod? member)
     {
         V1ContainerStateTerminated? promotion = member?.Status.InitContainerStatuses

@@ -6,8 +6,9 @@ using Kv.Operator.Sites.Standbys;
 
 namespace Kv.Operator.Sites.Promotions;
 
-/// <summary>Builds a pod that asks for all that a member needs: a place, and its images, volumes and variables. Its
-/// command does not exist, because a sidecar must not act on a member that is not there.</summary>
+/// <summary>Builds a trial pod, which tests whether a member's pod could start. The trial pod needs all that a member
+/// needs: a node, and the same images, volumes and variables. Its containers have a command that does not exist,
+/// because a sidecar must not run and act on a member that is not there.</summary>
 internal static class TrialPod
 {
     public const string Command = "/only-a-trial";
@@ -15,15 +16,18 @@ internal static class TrialPod
     /// <param name="member">The pod that a promotion would create.</param>
     public static V1Pod Build(ClusterLayout layout, V1Pod member, string name, string hash)
     {
-        V1PodSpec real = member.Spec;
+        V1PodSpec memberSpec = member.Spec;
         V1Pod pod = ToolPod.Of(layout, ToolPod.Template(layout, StandbyPod.TrialLabelOf(layout), serviceAccount: null));
         pod.Metadata.Name = name;
         pod.SetAnnotation(Names.TemplateHash, hash);
-        pod.Spec.RestartPolicy = "Always"; // A pod that has ended would give its place to the next.
-        pod.Spec.ServiceAccountName = real.ServiceAccountName;
-        pod.Spec.Volumes = [.. real.Volumes!.Select(each =>
+
+        // A pod that has ended would free its place on the node for the next trial pod, but all must fit at once.
+        pod.Spec.RestartPolicy = "Always";
+        pod.Spec.ServiceAccountName = memberSpec.ServiceAccountName;
+        pod.Spec.Volumes = [.. memberSpec.Volumes!.Select(each =>
             each.Name is "data" or "log" ? new V1Volume { Name = each.Name, EmptyDir = new() } : each)];
-        pod.Spec.Containers = [.. real.Containers!.Concat(real.InitContainers ?? []).Select(each => new V1Container
+        IEnumerable<V1Container> containers = memberSpec.Containers!.Concat(memberSpec.InitContainers ?? []);
+        pod.Spec.Containers = [.. containers.Select(each => new V1Container
         {
             Name = each.Name,
             Image = each.Image,
@@ -39,37 +43,44 @@ internal static class TrialPod
         return pod;
     }
 
-    /// <summary>A trial must not have the members' labels, which Services select. So the rules that select members are
-    /// turned to the trials, and to the standby's pod, which has the first member's place.</summary>
+    /// <summary>Gives the trial pod the member's affinity and spread constraints. A trial pod must not have the
+    /// members' labels, because Services select those labels. So each selector that matches a member is replaced by a
+    /// selector for the trial pods and for the standby's pod, which stands in for the first member.</summary>
     private static void SpreadLike(V1Pod member, V1Pod trial, ClusterLayout layout)
     {
-        string ofTrials = $"{layout.Name}.trial";
-        trial.SetLabel(StandbyPod.Label, ofTrials);
+        string trialLabelValue = $"{layout.Name}.trial";
+        trial.SetLabel(StandbyPod.Label, trialLabelValue);
         var standIns = new V1LabelSelector
         {
             MatchExpressions =
-                [new() { Key = StandbyPod.Label, OperatorProperty = "In", Values = [layout.Name, ofTrials] }],
+                [new() { Key = StandbyPod.Label, OperatorProperty = "In", Values = [layout.Name, trialLabelValue] }],
         };
-        V1LabelSelector? Turn(V1LabelSelector? selector) => Selects(selector, member) ? standIns : selector;
+        V1LabelSelector? Redirect(V1LabelSelector? selector) => Selects(selector, member) ? standIns : selector;
 
         (trial.Spec.Affinity, trial.Spec.TopologySpreadConstraints) =
             (member.Spec.Affinity, member.Spec.TopologySpreadConstraints);
-        foreach (V1PodAffinityTerm term in TermsOf(trial.Spec.Affinity))
-            term.LabelSelector = Turn(term.LabelSelector);
+        foreach (V1PodAffinityTerm term in RequiredTermsOf(trial.Spec.Affinity))
+            term.LabelSelector = Redirect(term.LabelSelector);
         foreach (V1TopologySpreadConstraint constraint in trial.Spec.TopologySpreadConstraints ?? [])
-            constraint.LabelSelector = Turn(constraint.LabelSelector);
+            constraint.LabelSelector = Redirect(constraint.LabelSelector);
     }
 
-    // Only the required terms can leave a pod without a place.
-    private static IEnumerable<V1PodAffinityTerm> TermsOf(V1Affinity? affinity) =>
+    // The preferred affinity terms are left out, because only a required term can make a pod unschedulable.
+    private static IEnumerable<V1PodAffinityTerm> RequiredTermsOf(V1Affinity? affinity) =>
     [
         .. affinity?.PodAntiAffinity?.RequiredDuringSchedulingIgnoredDuringExecution ?? [],
         .. affinity?.PodAffinity?.RequiredDuringSchedulingIgnoredDuringExecution ?? [],
     ];
 
-    private static bool Selects(V1LabelSelector? selector, V1Pod pod) => selector is not null &&
-        selector.MatchLabels?.All(label => pod.GetLabel(label.Key) == label.Value) != false &&
-        selector.MatchExpressions?.All(rule => Fits(rule, pod.GetLabel(rule.Key))) != false;
+    private static bool Selects(V1LabelSelector? selector, V1Pod pod)
+    {
+        if (selector is null)
+            return false;
+        bool matchesLabels = selector.MatchLabels?.All(label => pod.GetLabel(label.Key) == label.Value) ?? true;
+        if (!matchesLabels)
+            return false;
+        return selector.MatchExpressions?.All(rule => Fits(rule, pod.GetLabel(rule.Key))) ?? true;
+    }
 
     private static bool Fits(V1LabelSelectorRequirement rule, string? value) => rule.OperatorProperty switch
     {

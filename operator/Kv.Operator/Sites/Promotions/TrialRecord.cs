@@ -4,9 +4,11 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Sites.Promotions;
 
-/// <summary>Notes on the standby's pod that a trial has passed. If the note is lost, the trial runs again.</summary>
-/// <param name="Trial">The end of the annotation's name.</param>
-/// <param name="Hash">Covers all that the result depends on.</param>
+/// <summary>Records in an annotation of the standby's pod that a trial has passed. A trial is a pod or Job that tests
+/// in advance something that a promotion needs. If the annotation is lost, the trial runs again.</summary>
+/// <param name="Trial">The name of the trial, which becomes the last part of the annotation's key.</param>
+/// <param name="Hash">A hash of everything that the trial's result depends on. A recorded pass counts only while this
+/// hash stays the same.</param>
 internal sealed record TrialRecord(V1Pod Standby, string Trial, string Hash)
 {
     public bool HasPassed => Standby.GetAnnotation(Annotation) == Hash;

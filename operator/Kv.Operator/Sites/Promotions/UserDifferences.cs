@@ -3,27 +3,29 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Sites.Promotions;
 
-/// <summary>Compares a standby's KvUsers with the source's. A promotion deletes the users that only the source has,
-/// and creates those that only the standby has, which revives a revoked one.</summary>
+/// <summary>Compares the KvUsers at a standby's site with the source's. Differences matter because a promotion deletes
+/// the users that only the source has, and creates the users that only the standby has, which could bring back a
+/// revoked user.</summary>
 internal static class UserDifferences
 {
     private const int NamedMax = 5;
 
-    /// <returns>Null if they are the same.</returns>
+    /// <returns>A message that describes how the KvUsers of the two sites differ; null if no difference is
+    /// known.</returns>
     public static string? Describe(StandbyStatus source, IReadOnlyList<V1KvUser> users)
     {
-        // An earlier release reports only their number.
-        if (source.Rights is not { } theirs)
+        // A standby of an earlier release reports only the number of the source's KvUsers, not their rights.
+        if (source.Rights is not { } sourceRights)
         {
             return source.KvUsers > users.Count
                 ? $"Apply the source's KvUsers ({source.KvUsers}) here, or they lose access."
                 : null;
         }
 
-        UserRights ours = EtcdUser.RightsOf(users);
-        if (ours.Digest == theirs.Digest)
+        UserRights localRights = EtcdUser.RightsOf(users);
+        if (localRights.Digest == sourceRights.Digest)
             return null;
-        string details = theirs.ByUser is { } there && ours.ByUser is { } here
+        string details = sourceRights.ByUser is { } there && localRights.ByUser is { } here
             ? Compare(there, here)
             : $" The source has {source.KvUsers}, and this site has {users.Count}.";
         return $"The KvUsers differ from the source's.{details} Apply the same at both sites. One that the source " +

@@ -5,15 +5,18 @@ using Kv.Operator.Clusters.Configuration;
 
 namespace Kv.Operator.Sites.Promotions;
 
-/// <summary>Checks the namespace's quotas for the volumes of the members that join after a promotion. They are not
-/// tried, because a storage class may keep every disk that it has made.</summary>
+/// <summary>Checks whether the namespace's ResourceQuotas have room for the volumes of the members that join after a
+/// promotion. The need is calculated instead of tested with real claims, because a storage class may keep every disk
+/// that it has provisioned.</summary>
 internal static class VolumeQuota
 {
     private const string Bytes = "requests.storage";
     private const string Claims = "persistentvolumeclaims";
 
-    /// <param name="storageClass">That of the standby's own claim.</param>
-    /// <returns>Null if all have room, or if the operator may not list quotas.</returns>
+    /// <param name="storageClass">The storage class of the standby's own claim, which is assumed for the other members
+    /// too.</param>
+    /// <returns>A message that names a quota which is too small. Null if all the volumes fit, or if the operator may
+    /// not list quotas.</returns>
     public static async Task<string?> FindShortageAsync(
         IKubernetesClient client, ClusterLayout layout, string? storageClass, CancellationToken token)
     {
@@ -31,21 +34,23 @@ internal static class VolumeQuota
         }
     }
 
+    /// <summary>Returns the bytes and the number of claims that the joining members need, keyed by the resource names
+    /// of a ResourceQuota. Each volume counts both in the total and for its storage class.</summary>
     private static Dictionary<string, decimal> NeedsOf(ClusterLayout layout, string? storageClass)
     {
         var needs = new Dictionary<string, decimal>();
-        int members = layout.Spec.Replicas - 1;
+        int joiners = layout.Spec.Replicas - 1;
         Add(storageClass, layout.VolumeBytes);
         if (layout.Spec.Storage.Log is { } log)
             Add(log.StorageClassName ?? storageClass, new ExactQuantity(log.Size).RoundUp());
         return needs;
 
-        void Add(string? ofClass, long bytes)
+        void Add(string? className, long bytes)
         {
-            foreach (string scope in new[] { "", $"{ofClass}.storageclass.storage.k8s.io/" })
+            foreach (string scope in new[] { "", $"{className}.storageclass.storage.k8s.io/" })
             {
-                needs[scope + Bytes] = needs.GetValueOrDefault(scope + Bytes) + (members * bytes);
-                needs[scope + Claims] = needs.GetValueOrDefault(scope + Claims) + members;
+                needs[scope + Bytes] = needs.GetValueOrDefault(scope + Bytes) + (joiners * bytes);
+                needs[scope + Claims] = needs.GetValueOrDefault(scope + Claims) + joiners;
             }
         }
     }

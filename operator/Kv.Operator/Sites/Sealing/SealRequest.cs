@@ -5,36 +5,49 @@ using Kv.Operator.Resources;
 
 namespace Kv.Operator.Sites.Sealing;
 
-/// <summary>What a switchover's KvRestore asks of the source, in the form <c>CLUSTER-ID/SEAL/EXPIRY</c>. The seal's ID
-/// is the hash of a key, which the KvRestore shows only once it can no longer promote. So the source can tell, without
-/// a connection to the other site, that it may accept writes again. This prevents mistakes, not attacks.</summary>
+/// <summary>The request of a switchover's KvRestore that the source seals itself against writes, in the form
+/// <c>CLUSTER-ID/SEAL/EXPIRY</c>. The seal's ID is the hash of a key, and the KvRestore shows that key only once it can
+/// no longer promote the standby. So a source that gets the key knows, without a connection to the other site, that it
+/// may accept writes again. This scheme prevents mistakes, not attacks.</summary>
 internal sealed record SealRequest(string ClusterId, string Id, long ExpiresAt)
 {
     private const string Force = "force-";
 
     public static string KeyOf(V1KvRestore restore) => $"key-{ShortHash.Of($"seal {restore.Uid()}")}";
 
-    /// <summary>Null unless the KvRestore is a switchover.</summary>
+    /// <summary>Returns the ID of the seal that the KvRestore needs at the source; null if the KvRestore is not a
+    /// switchover.</summary>
     public static string? IdOf(V1KvRestore restore) =>
         restore.Spec.From.Standby?.Mode == PromotionMode.Switchover ? ShortHash.Of(KeyOf(restore)) : null;
 
-    /// <summary>The seal that the cluster's annotation lifts; null if there is none.</summary>
-    public static string? LiftedIn(V1KvCluster cluster) => cluster.GetAnnotation(Names.Unseal)?.Trim() switch
+    /// <summary>Returns the ID of the seal that the cluster's unseal annotation asks to lift. The annotation holds
+    /// either the seal's key, or <c>force-</c> and the seal's ID. Returns null if the annotation is missing or empty,
+    /// or if it holds a key although the cluster has been replaced.</summary>
+    public static string? LiftedIn(V1KvCluster cluster)
     {
-        null or "" => null,
-        var text when text.StartsWith(Force, StringComparison.Ordinal) && Seals.IsId(text[Force.Length..]) =>
-            text[Force.Length..],
+        string? text = cluster.GetAnnotation(Names.Unseal)?.Trim();
+        if (string.IsNullOrEmpty(text))
+            return null;
+        if (text.StartsWith(Force, StringComparison.Ordinal) && Seals.IsId(text[Force.Length..]))
+            return text[Force.Length..];
 
-        // A standby can still be promoted by force after its switchover was called off.
-        _ when cluster.Status.Archive?.Replaced == true => null,
-        var key => ShortHash.Of(key),
-    };
+        // A key does not unseal a replaced cluster, because the standby can still be promoted by force after its
+        // switchover was called off and has shown the key.
+        if (cluster.Status.Archive?.Replaced == true)
+            return null;
+        return ShortHash.Of(text);
+    }
 
-    public static SealRequest? Read(V1KvCluster cluster) =>
-        cluster.GetAnnotation(Names.Seal)?.Trim().Split('/') is [var source, var id, var expiry] && Seals.IsId(id) &&
-        long.TryParse(expiry, CultureInfo.InvariantCulture, out long seconds)
-            ? new SealRequest(source, id, seconds)
+    /// <summary>Parses the cluster's seal annotation. Returns null if the annotation is missing or malformed.</summary>
+    public static SealRequest? Read(V1KvCluster cluster)
+    {
+        string[]? parts = cluster.GetAnnotation(Names.Seal)?.Trim().Split('/');
+        if (parts is not [var clusterId, var sealId, var expiry] || !Seals.IsId(sealId))
+            return null;
+        return long.TryParse(expiry, CultureInfo.InvariantCulture, out long expiresAt)
+            ? new SealRequest(clusterId, sealId, expiresAt)
             : null;
+    }
 
     public override string ToString() => $"{ClusterId}/{Id}/{ExpiresAt}";
 }

@@ -8,11 +8,13 @@ using Kv.Operator.Members;
 
 namespace Kv.Operator.Sites.Sealing;
 
-/// <summary>Seals the source of a switchover, and lifts the seal for its key. The seal is in the members' data, so
-/// neither removing an annotation nor losing the status lifts it. Each step is saved before it is taken.</summary>
+/// <summary>Seals a source cluster against writes, and lifts the seal when the cluster is given the seal's key. The
+/// seal is stored in the members' data, so neither removing an annotation nor losing the status lifts it. Each step is
+/// saved in the status before the members are asked to carry it out.</summary>
 internal sealed class SourceSealKeeper(IKubernetesClient client, IMemberClient calls, ISnapshotEvents events)
 {
-    /// <param name="voter">Null if no member serves.</param>
+    /// <param name="voter">The member to call; null if no member serves, in which case the next step is only
+    /// saved.</param>
     public async Task KeepAsync(V1KvCluster cluster, PlanContext view, MemberEndpoint? voter, CancellationToken token)
     {
         if (SourceSealRules.Decide(cluster, view) is { } next)
@@ -22,12 +24,14 @@ internal sealed class SourceSealKeeper(IKubernetesClient client, IMemberClient c
         KvSealStatus status = KubernetesJson.Clone(cluster.Status.Seal);
         try
         {
-            if (SourceSealRules.CalledOffOnLeader(cluster, view) is { } late)
-                await calls.SealAsync(voter, late, isSealed: false, token);
+            if (SourceSealRules.CalledOffOnLeader(cluster, view) is { } calledOffSeal)
+                await calls.SealAsync(voter, calledOffSeal, isSealed: false, token);
             if (status.Step is not (SealStep.Sealing or SealStep.Lifting))
                 return;
-            await calls.SealAsync(voter, status.Id!, status.Step == SealStep.Sealing, token);
-            (status.Step, status.Message) = (status.Step == SealStep.Sealing ? SealStep.Sealed : SealStep.Lifted, null);
+            bool isSealing = status.Step == SealStep.Sealing;
+            await calls.SealAsync(voter, status.Id!, isSealing, token);
+            status.Step = isSealing ? SealStep.Sealed : SealStep.Lifted;
+            status.Message = null;
         }
         catch (MemberCallException exception)
         {

@@ -8,8 +8,8 @@ using Kv.Operator.Sites.Planning;
 
 namespace Kv.Operator.Sites.Sealing;
 
-/// <summary>Decides the next step of a source's seal. <see cref="SourceSealKeeper"/> saves it, and then takes
-/// it.</summary>
+/// <summary>Decides the next step in setting or lifting the seal that makes a source cluster refuse all writes.
+/// <see cref="SourceSealKeeper"/> saves that step in the status, and then carries it out.</summary>
 internal static class SourceSealRules
 {
     private const int CalledOffMax = 32;
@@ -22,56 +22,65 @@ internal static class SourceSealRules
         return isUnderWay || Decide(cluster, view) is not null || CalledOffOnLeader(cluster, view) is not null;
     }
 
-    /// <summary>A request that had timed out can still set a seal that has been called off since.</summary>
+    /// <summary>Returns the ID of a seal that the leader has although the seal was called off; otherwise null. This can
+    /// happen because a call to set the seal may take effect late, after the call has timed out.</summary>
     public static string? CalledOffOnLeader(V1KvCluster cluster, PlanContext view) =>
-        cluster.Status.Seal?.CalledOff?.FirstOrDefault(id => id == OnLeader(view));
+        cluster.Status.Seal?.CalledOff?.FirstOrDefault(id => id == SourceSealOnLeader(view));
 
-    /// <returns>The status to save; null if it stays as it is.</returns>
+    /// <returns>The new value of status.seal; null if status.seal needs no change.</returns>
     public static KvSealStatus? Decide(V1KvCluster cluster, PlanContext view)
     {
         KvSealStatus seal = cluster.Status.Seal ?? new KvSealStatus();
         bool isActive = seal.Step is SealStep.Sealing or SealStep.Sealed;
 
-        // An operator of 10.4.0 records the seal of a promotion as a source's. It must not be set again.
+        // An operator of release 10.4.0 records a promotion seal in the status as if it were a source seal. That entry
+        // is dropped here, because the promotion seal would otherwise be set again after it is lifted.
         if (isActive && seal.Id == Seals.OfPromotion(view.Observed.Record.ClusterId))
             return new KvSealStatus { CalledOff = seal.CalledOff };
 
-        // A key lifts only its own seal.
-        string? unlocked = SealRequest.LiftedIn(cluster);
-        if (unlocked is not null && !WasCalledOff(seal, unlocked) && (!isActive || unlocked == seal.Id))
+        // While the cluster has a seal or is getting one, a request to lift any other seal is ignored.
+        string? sealToLift = SealRequest.LiftedIn(cluster);
+        bool fitsActiveSeal = !isActive || sealToLift == seal.Id;
+        if (sealToLift is not null && !WasCalledOff(seal, sealToLift) && fitsActiveSeal)
         {
-            // A person who lifts the seal of a replaced source overrules the mark too.
-            return Lift(seal, unlocked, overruled: isActive ? SealOfNotice(cluster) : null);
+            // A person who lifts the seal of a replaced source also overrules the notice that says it is replaced.
+            // Otherwise that notice would seal the cluster again.
+            return Lift(seal, sealToLift, overruled: isActive ? SealOfNotice(cluster) : null);
         }
 
-        string? onLeader = OnLeader(view);
+        string? leaderSeal = SourceSealOnLeader(view);
         if (isActive)
         {
-            bool wasDisarmed = seal.Step == SealStep.Sealed && onLeader == Seals.None;
+            bool wasDisarmed = seal.Step == SealStep.Sealed && leaderSeal == Seals.None;
             return wasDisarmed ? Begin(seal, seal.Id) : null;
         }
 
-        // The members remember a seal that the status has lost.
-        if (onLeader is not null && Seals.IsId(onLeader) && !WasCalledOff(seal, onLeader))
-            return Begin(seal, onLeader);
+        // If the leader has a seal that the status does not show, the status has lost it. The seal is then recorded
+        // again.
+        if (leaderSeal is not null && Seals.IsId(leaderSeal) && !WasCalledOff(seal, leaderSeal))
+            return Begin(seal, leaderSeal);
         if (seal.Step == SealStep.Lifting)
             return null;
-        return SealOfNotice(cluster) is { } ofNotice && !WasCalledOff(seal, ofNotice)
-            ? Begin(seal, ofNotice)
+        return SealOfNotice(cluster) is { } noticeSeal && !WasCalledOff(seal, noticeSeal)
+            ? Begin(seal, noticeSeal)
             : AnswerRequest(cluster, view, seal);
     }
 
-    /// <summary>The seal with which a replaced source stops its writes. It has none of a switchover's preconditions,
-    /// because the other site takes writes already.</summary>
+    /// <summary>Returns the ID of the seal with which a source stops its writes after the notice that a standby has
+    /// replaced it; null if the status names no successor. This seal is set without the checks of a switchover, because
+    /// the other site takes writes already.</summary>
     private static string? SealOfNotice(V1KvCluster cluster) =>
         cluster.Status.Archive?.ReplacedBy is { } successor ? ShortHash.Of($"replaced by {successor}") : null;
 
+    /// <summary>Accepts or refuses the request for a seal in the cluster's annotation. Returns the new status.seal;
+    /// null if there is no request, or if the request was already answered or called off.</summary>
     private static KvSealStatus? AnswerRequest(V1KvCluster cluster, PlanContext view, KvSealStatus seal)
     {
         if (SealRequest.Read(cluster) is not { } request || request.Id == seal.Id || WasCalledOff(seal, request.Id))
             return null;
 
-        // A refusal lifts nothing. If the status was lost, silent members may have this very seal.
+        // A refused request is only recorded, and no seal is lifted. If the status was lost, members that do not answer
+        // may already have the requested seal.
         return WhyRefused(cluster, view, request) is { } why
             ? new KvSealStatus { Id = request.Id, Step = SealStep.Refused, Message = why, CalledOff = seal.CalledOff }
             : Begin(seal, request.Id);
@@ -89,10 +98,12 @@ internal static class SourceSealRules
         CalledOff = [.. (before.CalledOff ?? []).Union([overruled ?? id, id]).TakeLast(CalledOffMax)],
     };
 
-    // The plan lifts the seal of a promotion, which must never become that of a source.
-    private static string? OnLeader(PlanContext view) =>
+    /// <summary>Returns the seal that the leader reports; null if that is not known, or if it is the promotion seal.
+    /// <see cref="PromotionRules"/> lift the promotion seal, which must never be recorded as a source seal.</summary>
+    private static string? SourceSealOnLeader(PlanContext view) =>
         PromotionRules.HasPromotionSeal(view) ? null : view.LeaderAnswer?.Seal;
 
+    /// <summary>Returns the reason why the cluster cannot be sealed for a switchover; null if it can be.</summary>
     private static string? WhyRefused(V1KvCluster cluster, PlanContext view, SealRequest request)
     {
         if (request.ClusterId != cluster.Status.ClusterId)
@@ -107,9 +118,9 @@ internal static class SourceSealRules
             return "The cluster's own promotion has not ended.";
         if (view.Others.Any())
             return "etcd members belong to the cluster, and cannot be sealed. Finish the adoption first.";
-        if (view.Members.FirstOrDefault(member => member.Answer?.Seal is null) is { } unfit)
+        if (view.Members.FirstOrDefault(member => member.Answer?.Seal is null) is { } unsealable)
         {
-            return $"{unfit.Name} cannot be sealed, because it " + (unfit.Answer is null
+            return $"{unsealable.Name} cannot be sealed, because it " + (unsealable.Answer is null
                 ? "does not answer. Let any rollout or repair end first."
                 : "is etcd, or a release before 10.4.0.");
         }

@@ -2,6 +2,6 @@ using k8s.Models;
 
 namespace Kv.Operator.Sites.Standbys;
 
-/// <summary>A standby's pod that has answered in this pass.</summary>
-/// <param name="Member">The future first member, whose volume the pod has.</param>
+/// <summary>A standby's pod that has answered the operator in this pass, together with its answer.</summary>
+/// <param name="Member">The name of the member that will start on the pod's volume after a promotion.</param>
 internal sealed record ReportingStandby(V1Pod Pod, string Member, StandbyStatus Data);

@@ -16,13 +16,15 @@ using Kv.Operator.Resources.ToolPods;
 
 namespace Kv.Operator.Sites.Standbys;
 
-/// <summary>Keeps a standby's volume and its pod. Only <see cref="StandbyMover"/> deletes a volume.</summary>
+/// <summary>Creates and maintains a standby's volume, and the pod that replays the source's archive onto that volume.
+/// This class never deletes a volume; only <see cref="StandbyMover"/> does.</summary>
 internal sealed class StandbyKeeper(IKubernetesClient client, TimeProvider clock)
 {
     private readonly ToolPodKeeper _pods = new(client, clock);
 
-    /// <summary>The claim is fenced, so no rule starts a member on it. It is also marked as having data, which keeps
-    /// an operator before 10.4.0 from forming an empty cluster beside it.</summary>
+    /// <summary>Creates the claim for a standby's volume. The claim is annotated as fenced, so that no rule starts a
+    /// member on it. The claim is also annotated as holding data, which keeps an operator before 10.4.0 from forming an
+    /// empty cluster beside it.</summary>
     public Task CreateVolumeAsync(ClusterLayout layout, PlanContext view, CancellationToken cancellationToken)
     {
         V1PersistentVolumeClaim claim =
@@ -34,14 +36,16 @@ internal sealed class StandbyKeeper(IKubernetesClient client, TimeProvider clock
         return client.CreateAsync(claim, OwnWrites.Real, cancellationToken);
     }
 
+    /// <summary>Creates the standby's pod on the volume of <paramref name="member"/>, or replaces the pod if it is
+    /// outdated. The result has the pod, and any problem that keeps the wanted pod from running.</summary>
     public async Task<KeptPod> KeepAsync(ClusterLayout layout, string member, CancellationToken token)
     {
         V1Pod[] pods = await _pods.ListAsync(layout, StandbyPod.LabelOf(layout), token);
         V1Pod? running = ToolPodKeeper.LiveOf(layout, pods).FirstOrDefault();
         if (layout.Spec.Standby is null)
         {
-            const string Cure = "spec.standby was removed. Set it again, or promote the standby with a KvRestore.";
-            return new KeptPod { Predecessor = running, Problem = Assessment.Problem("InvalidSpec", Cure) };
+            const string Advice = "spec.standby was removed. Set it again, or promote the standby with a KvRestore.";
+            return new KeptPod { Predecessor = running, Problem = Assessment.Problem("InvalidSpec", Advice) };
         }
 
         V1Pod pod = StandbyPod.Build(layout, member, await FingerprintAsync(layout, token));
@@ -58,6 +62,7 @@ internal sealed class StandbyKeeper(IKubernetesClient client, TimeProvider clock
         return kept with { Problem = problem ?? kept.Problem };
     }
 
+    /// <summary>Raises the size that a bound claim requests, if the spec asks for a larger volume.</summary>
     public async Task GrowAsync(ClusterLayout layout, V1PersistentVolumeClaim claim, CancellationToken token)
     {
         if (claim.Status.Phase != "Bound" || claim.Spec.Resources!.Requests!["storage"].RoundUp() >= layout.VolumeBytes)
@@ -67,18 +72,21 @@ internal sealed class StandbyKeeper(IKubernetesClient client, TimeProvider clock
         await client.PatchAsync(claim, larger, token);
     }
 
+    /// <summary>Deletes the standby's pod and all trial pods.</summary>
     public async Task StopAsync(ClusterLayout layout, CancellationToken token)
     {
         await _pods.StopAsync(layout, StandbyPod.LabelOf(layout), token);
         await _pods.StopAsync(layout, StandbyPod.TrialLabelOf(layout), token);
     }
 
+    /// <summary>Returns a fingerprint of the Secrets with the bucket's credentials and the archive's key.</summary>
     private async Task<string> FingerprintAsync(ClusterLayout layout, CancellationToken token)
     {
-        string?[] names = [StoreAccess.Of(layout.Spec.Standby!.Destination).Secret, StandbyPod.IdentityOf(layout)];
-        string all = "";
-        foreach (string name in names.OfType<string>())
-            all += (await client.GetAsync<V1Secret>(name, layout.Namespace, token))?.Fingerprint();
-        return all;
+        string?[] secretNames =
+            [StoreAccess.Of(layout.Spec.Standby!.Destination).Secret, StandbyPod.IdentityOf(layout)];
+        string fingerprints = "";
+        foreach (string name in secretNames.OfType<string>())
+            fingerprints += (await client.GetAsync<V1Secret>(name, layout.Namespace, token))?.Fingerprint();
+        return fingerprints;
     }
 }

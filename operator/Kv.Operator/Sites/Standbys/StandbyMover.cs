@@ -16,38 +16,51 @@ using Kv.Operator.Resources.ToolPods;
 
 namespace Kv.Operator.Sites.Standbys;
 
-/// <summary>Finds the facts for <see cref="StandbyVolumeRules"/>, and deletes the volumes that they give up.</summary>
+/// <summary>Moves a standby to a new volume when its node has died. This class collects the facts from which
+/// <see cref="StandbyVolumeRules"/> choose a step, and then creates or deletes a volume as that step
+/// requires.</summary>
 internal sealed class StandbyMover(IKubernetesClient client, ISnapshotEvents events, TimeProvider clock)
 {
     private const string EventReason = "MoveStandby";
 
-    /// <param name="standby">Null if no pod has answered.</param>
+    /// <summary>Finds out which of the standby's volumes can be reached and how much data each has, and returns the
+    /// step that follows from that.</summary>
+    /// <param name="standby">The standby's pod with its report; null if no pod has answered in this pass.</param>
     public async Task<VolumeStep> DecideAsync(
         ClusterLayout layout, PlanContext view, ReportingStandby? standby, CancellationToken token)
     {
-        if (StandbyRules.VolumesOf(view).ToArray() is not [var present, .. var earlier])
+        // The newest volume comes first, and is the volume that the standby uses.
+        ObservedVolume[] volumes = [.. StandbyRules.VolumesOf(view)];
+        if (volumes.Length == 0)
             return VolumeStep.Keep;
+        ObservedVolume present = volumes[0];
+        ObservedVolume[] earlier = volumes[1..];
 
-        DateTimeOffset limit = view.Now - view.Desired.Times.NodeTimeout;
+        DateTimeOffset nodeTimeoutAgo = view.Now - view.Desired.Times.NodeTimeout;
         V1Condition? following = StatusWriter.ConditionOf(layout.Cluster, PromotionSteps.Following);
         bool isLongSilent = standby is null && following?.Status == "False" &&
-            following.LastTransitionTime <= limit.UtcDateTime;
+            following.LastTransitionTime <= nodeTimeoutAgo.UtcDateTime;
         DateTimeOffset? downSince = isLongSilent ? await DownSinceAsync(layout, present, token) : null;
 
         ObservedVolume? previous = earlier.FirstOrDefault();
         DateTimeOffset? previousDownSince = previous is null ? null : await DownSinceAsync(layout, previous, token);
-        StandbyStatus? data = standby?.Data;
+        bool isPreviousBack = previous is not null && previousDownSince is null;
+
+        // Without a report from the pod, only a volume that has no capacity yet is certain to be empty.
+        StandbyStatus? report = standby?.Data;
+        bool isKnownEmpty = report is null ? present.CapacityBytes == 0 : report.Revision is null;
         return StandbyVolumeRules.Decide(new StandbyVolumes(earlier.Length)
         {
-            IsNodeGone = downSince <= limit,
-            IsKnownEmpty = data is null ? present.CapacityBytes == 0 : data.Revision is null,
-            IsFollowing = data?.IsFollowing == true,
-            Present = StandbyPosition.Of(data?.ClusterId, data?.Timeline, data?.Revision),
+            IsNodeGone = downSince <= nodeTimeoutAgo,
+            IsKnownEmpty = isKnownEmpty,
+            IsFollowing = report?.IsFollowing == true,
+            Present = StandbyPosition.Of(report?.ClusterId, report?.Timeline, report?.Revision),
             Previous = StandbyPosition.Parse(previous?.StandbyNote),
-            IsPreviousBack = previous is not null && previousDownSince is null,
+            IsPreviousBack = isPreviousBack,
         });
     }
 
+    /// <summary>Carries out a step that <see cref="DecideAsync"/> has returned.</summary>
     public Task TakeAsync(VolumeStep step, ClusterLayout layout, PlanContext view, CancellationToken token)
     {
         ObservedVolume[] volumes = [.. StandbyRules.VolumesOf(view)];
@@ -60,8 +73,10 @@ internal sealed class StandbyMover(IKubernetesClient client, ISnapshotEvents eve
         };
     }
 
-    /// <summary>What the status says about a volume must be gone before the next one exists. So the first pass only
-    /// copies that to the claim, and its caller clears the status.</summary>
+    /// <summary>Gives the standby a new volume, in two passes, because the status must stop describing the old volume
+    /// before the new volume exists. The first pass only copies the old volume's position from the status to an
+    /// annotation of its claim, and the caller then clears that position in the status. The second pass creates the new
+    /// claim.</summary>
     private async Task AddAsync(ClusterLayout layout, PlanContext view, ObservedVolume old, CancellationToken token)
     {
         if (layout.Cluster.Status.Standby is { Revision: not null } known)
@@ -97,9 +112,10 @@ internal sealed class StandbyMover(IKubernetesClient client, ISnapshotEvents eve
         events.Publish(layout.Cluster, isWarning: false, EventReason, $"Deleting the volume {name}. {why}");
     }
 
-    /// <summary>A volume is out of reach if a pod on a dead node holds it, or if it is on that node's own disk.
-    /// </summary>
-    /// <returns>Null if a pod could use it, or if that is not known.</returns>
+    /// <summary>Returns the time since which a volume has been out of reach. A volume is out of reach if a pod on a
+    /// dead node holds it, or if the volume is on a dead node's own disk.</summary>
+    /// <returns>Null if a pod could use the volume, or if that is not known. The earliest possible time if the volume
+    /// is lost or stranded, so that the caller does not wait for a timeout.</returns>
     private async Task<DateTimeOffset?> DownSinceAsync(
         ClusterLayout layout, ObservedVolume volume, CancellationToken token)
     {

@@ -8,19 +8,23 @@ using Kv.Operator.Resources.ToolPods;
 
 namespace Kv.Operator.Sites.Standbys;
 
-/// <summary>Builds the pod that follows the source's archive. It has the image, the resources and the volumes of the
-/// future first member, so it shows that such a member can be placed.</summary>
+/// <summary>Builds the standby's pod, which replays the source's archive. The pod has the image, the resources and the
+/// volumes of the member that a promotion will start first, so a running pod proves that this member can be
+/// scheduled.</summary>
 public static class StandbyPod
 {
-    /// <summary>Pod label whose value is the name of the cluster.</summary>
+    /// <summary>The key of the label that identifies a standby's pod. The label's value is the cluster's
+    /// name.</summary>
     public const string Label = "kvoperator.io/standby";
 
-    /// <summary>The label of the pods that try out the places of a standby's future members.</summary>
+    /// <summary>The key of the label that identifies trial pods, which test whether a standby's future members can be
+    /// scheduled.</summary>
     public const string TrialLabel = "kvoperator.io/standby-trial";
 
     public const string Container = "standby";
 
-    /// <param name="secrets">A fingerprint of its Secrets, which it reads only at its start.</param>
+    /// <param name="secrets">A fingerprint of the Secrets that the pod uses. The pod reads them only at its start, so
+    /// it must be replaced when the fingerprint changes.</param>
     internal static V1Pod Build(ClusterLayout layout, string member, string secrets)
     {
         string[] command =
@@ -46,12 +50,13 @@ public static class StandbyPod
         return pod;
     }
 
-    /// <summary>Whether the pod has that member's volume.</summary>
+    /// <summary>Whether the pod mounts the data volume of the given member.</summary>
     internal static bool Uses(V1Pod pod, string member) =>
         pod.Spec.Volumes.Any(each => each.PersistentVolumeClaim?.ClaimName == ClusterLayout.VolumeNameOf(member));
 
     internal static ToolLabel LabelOf(ClusterLayout layout) => new(Label, layout.Name);
 
+    /// <summary>Returns the name of the Secret with the private key that decrypts the source's archive.</summary>
     internal static string IdentityOf(ClusterLayout layout) =>
         layout.Spec.Standby!.IdentitySecret ?? layout.IdentitySecret;
 

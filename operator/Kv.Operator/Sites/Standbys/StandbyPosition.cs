@@ -2,22 +2,33 @@ using System.Globalization;
 
 namespace Kv.Operator.Sites.Standbys;
 
-/// <summary>How far a standby's volume has come. A volume that is left behind has this in its claim's annotation, in
-/// the form <c>CLUSTER-ID/TIMELINE/REVISION</c>.</summary>
+/// <summary>Says how far the source's archive has been replayed onto a standby's volume. When the standby moves to a
+/// new volume, the old volume's position is saved in an annotation of its claim, in the form
+/// <c>CLUSTER-ID/TIMELINE/REVISION</c>.</summary>
 internal sealed record StandbyPosition(string Source, int Timeline, long Revision)
 {
-    /// <returns>Null for a volume without data.</returns>
-    public static StandbyPosition? Of(string? source, int? timeline, long? revision) =>
-        (source, timeline, revision) is ({ } id, { } line, { } at) ? new StandbyPosition(id, line, at) : null;
+    /// <returns>Null if any of the three parts is missing, as for a volume without data.</returns>
+    public static StandbyPosition? Of(string? source, int? timeline, long? revision)
+    {
+        if (source is null || !timeline.HasValue || !revision.HasValue)
+            return null;
+        return new StandbyPosition(source, timeline.Value, revision.Value);
+    }
 
-    public static StandbyPosition? Parse(string? text) =>
-        text?.Split('/') is [var source, var timeline, var revision] &&
-        int.TryParse(timeline, CultureInfo.InvariantCulture, out int line) &&
-        long.TryParse(revision, CultureInfo.InvariantCulture, out long at)
-            ? new StandbyPosition(source, line, at)
-            : null;
+    /// <returns>Null if the text does not have the form <c>CLUSTER-ID/TIMELINE/REVISION</c>.</returns>
+    public static StandbyPosition? Parse(string? text)
+    {
+        if (text?.Split('/') is not [var source, var timelineText, var revisionText])
+            return null;
+        if (!int.TryParse(timelineText, CultureInfo.InvariantCulture, out int timeline))
+            return null;
+        if (!long.TryParse(revisionText, CultureInfo.InvariantCulture, out long revision))
+            return null;
+        return new StandbyPosition(source, timeline, revision);
+    }
 
-    /// <summary>Whether this has all that the other has. Revisions of different timelines cannot be compared.</summary>
+    /// <summary>Whether a volume at this position has every write that a volume at the other position has. The result
+    /// is false if the source clusters or the timelines differ, because their revisions cannot be compared.</summary>
     public bool Covers(StandbyPosition other) =>
         (Source, Timeline) == (other.Source, other.Timeline) && Revision >= other.Revision;
 

@@ -8,22 +8,26 @@ namespace Kv.Operator.Sites.Standbys;
 /// <summary>Turns the answer of a standby's pod into the condition Following, and into status.standby.</summary>
 internal static class StandbyReport
 {
-    /// <summary>How often the moment in the status advances, which limits the writes to the API server.</summary>
+    /// <summary>While a standby only makes progress, its revision and time in the status are updated at most this
+    /// often. That limits the writes to the API server.</summary>
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(30);
 
     public static Assessment Assess(ClusterLayout layout, StandbyStatus? report) => report is null
         ? Assessment.False(nameof(StandbyState.Starting), "The standby's pod has not answered on port 2381.")
         : Assessment.Of(report.IsFollowing, $"{report.State}", Describe(layout, report));
 
+    /// <summary>Returns the status.standby to save. The known status stays if the pod has not reported, or if that
+    /// status is recent and the standby has only replayed more of the log since.</summary>
     public static KvStandbyStatus Merge(KvStandbyStatus known, StandbyStatus? report, DateTime now)
     {
         if (report is null)
             return known;
         bool isRecent = (now - known.AsOf)?.Duration() < ReportInterval;
-        bool hasOnlyAdvanced =
-            (known.Timeline, known.Seal, known.SourceRelease, known.VerifiedRevision, known.AuthEnabled) ==
-            (report.Timeline, report.Seal, report.Release, report.VerifiedRevision, report.IsAuthEnabled);
-        if (isRecent && hasOnlyAdvanced && known.Users == report.Rights?.Digest && report.IsFollowing)
+        bool hasSameSource = known.Timeline == report.Timeline && known.SourceRelease == report.Release;
+        bool hasSameChecks = known.Seal == report.Seal && known.VerifiedRevision == report.VerifiedRevision;
+        bool hasSameAuth = known.AuthEnabled == report.IsAuthEnabled && known.Users == report.Rights?.Digest;
+        bool hasOnlyAdvanced = hasSameSource && hasSameChecks && hasSameAuth;
+        if (isRecent && hasOnlyAdvanced && report.IsFollowing)
             return known;
 
         return new KvStandbyStatus

@@ -1,44 +1,50 @@
 namespace Kv.Operator.Sites.Standbys;
 
-/// <summary>What happens to a standby's volumes next.</summary>
+/// <summary>The next change to a standby's set of volumes.</summary>
 internal enum VolumeStep
 {
     Keep,
 
-    /// <summary>Start over on a new volume, and keep the present one.</summary>
+    /// <summary>The standby starts over on a new, empty volume. The volume that it has used so far is kept.</summary>
     Add,
 
-    /// <summary>Delete the present volume, and go on with the one before it, which has more.</summary>
+    /// <summary>The present volume is deleted, and the standby returns to its previous volume, which can be reached
+    /// again and has at least as much data.</summary>
     Return,
 
-    /// <summary>Delete the volume before the present one, which has less.</summary>
+    /// <summary>The previous volume is deleted, because the present volume has caught up with it.</summary>
     DropPrevious,
 }
 
-/// <summary>What a pass knows about a standby's volumes.</summary>
-/// <param name="Earlier">How many volumes the standby has left behind.</param>
+/// <summary>The facts about a standby's volumes from which the next step is chosen. The present volume is the volume in
+/// use, and the previous volume is the newest of those that the standby has left behind.</summary>
+/// <param name="Earlier">The number of volumes that the standby used earlier and still keeps.</param>
 internal sealed record StandbyVolumes(int Earlier)
 {
-    /// <summary>Whether no pod has been able to use the present volume for the node timeout.</summary>
+    /// <summary>Whether the present volume has been out of reach for longer than the node timeout, because its node is
+    /// down.</summary>
     public bool IsNodeGone { get; init; }
 
+    /// <summary>Whether the present volume is certain to hold no data.</summary>
     public bool IsKnownEmpty { get; init; }
 
+    /// <summary>Whether the standby's pod reports that it follows the source's archive.</summary>
     public bool IsFollowing { get; init; }
 
-    /// <summary>Null if it is not known.</summary>
+    /// <summary>How far the archive has been replayed onto the present volume; null if that is not known.</summary>
     public StandbyPosition? Present { get; init; }
 
-    /// <summary>What the volume before the present one had at least; null if it is not known.</summary>
+    /// <summary>The position that the previous volume had reached at least; null if that is not known.</summary>
     public StandbyPosition? Previous { get; init; }
 
-    /// <summary>Whether a pod could use that volume again.</summary>
+    /// <summary>Whether the standby has a previous volume, and a pod could use that volume again.</summary>
     public bool IsPreviousBack { get; init; }
 }
 
-/// <summary>Moves a standby off a node that has died. The source's archive may be lost too, or be another cluster's by
-/// now, so the old volume may have the only copy. It stays until the new one has all that it had, and is used again if
-/// its node returns first.</summary>
+/// <summary>Decides when a standby leaves a node that has died, and which of its volumes is deleted afterwards. The old
+/// volume may have the only copy of the data, because the source's archive may be lost too, or belong to another
+/// cluster by now. So the old volume is kept until the new volume has caught up, and is used again if its node returns
+/// first.</summary>
 internal static class StandbyVolumeRules
 {
     private const int EarlierMax = 2;
