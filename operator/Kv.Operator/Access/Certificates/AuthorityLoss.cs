@@ -6,31 +6,34 @@ using Kv.Operator.Clusters.Model;
 
 namespace Kv.Operator.Access.Certificates;
 
-/// <summary>Replaces and reports a CA whose Secret was deleted. Its key is lost, but its certificate remains in the
-/// ca.crt of the other Secrets. So it is replaced by a normal rotation, in which the old CA can sign nothing more.
-/// </summary>
+/// <summary>Replaces a CA whose Secret was deleted, and reports the loss. The CA's key is lost, but its certificate
+/// remains in the ca.crt of the other Secrets. So the lost CA is replaced by a normal rotation, except that it cannot
+/// sign any more certificates meanwhile.</summary>
 public static class AuthorityLoss
 {
     private const string NoticedAt = "kvoperator.io/authority-lost-at";
 
-    /// <summary>The report outlasts the rotation, because clients with old copies start to fail only then.</summary>
+    /// <summary>How long the status reports a lost CA. The report must outlast the rotation to the new CA, because
+    /// clients with old copies of their Secrets start to fail only when that rotation ends.</summary>
     private static readonly TimeSpan ReportedFor = TimeSpan.FromDays(1);
 
     /// <summary>Begins the rotation from a lost CA to a new one.</summary>
     /// <param name="bundles">The CA bundles that members and clients may be using.</param>
-    /// <returns>A steady state if the bundles contain no certificate.</returns>
+    /// <returns>The first step of the rotation. If the bundles contain no certificate, no rotation is needed, and the
+    /// state has only the new CA.</returns>
     internal static AuthorityState Replace(IEnumerable<string> bundles, IssuedCertificate made, DateTimeOffset now)
     {
-        string old = string.Join('\n', bundles.SelectMany(CertificatesIn).Distinct(StringComparer.Ordinal));
-        return old.Length == 0
+        string trusted = string.Join('\n', bundles.SelectMany(CertificatesIn).Distinct(StringComparer.Ordinal));
+        return trusted.Length == 0
             ? new AuthorityState(made) { StepAt = now }
-            : new AuthorityState(new IssuedCertificate(old, Key: "")) { Next = made, StepAt = now };
+            : new AuthorityState(new IssuedCertificate(trusted, Key: "")) { Next = made, StepAt = now };
     }
 
     internal static void RecordLoss(V1Secret authority, DateTimeOffset now) =>
         authority.SetAnnotation(NoticedAt, now.ToString("u", CultureInfo.InvariantCulture));
 
-    /// <returns>Null unless this CA recently replaced a lost one.</returns>
+    /// <returns>The report of a lost CA for the status; null unless the Secret records such a loss within the last
+    /// day.</returns>
     internal static Assessment? Of(V1Secret authority, AuthorityState state, DateTimeOffset now)
     {
         string? text = authority.GetAnnotation(NoticedAt);
@@ -39,12 +42,12 @@ public static class AuthorityLoss
         if (!isRecorded || now - at > ReportedFor)
             return null;
 
-        string what = $"The Secret {authority.Name()} was missing at {text}, so the operator created a new CA.";
+        string loss = $"The Secret {authority.Name()} was missing at {text}, so the operator created a new CA.";
         const string Advice = "Update every copy of the cluster's client Secrets.";
         return state is { Current.CanSign: false } or { Previous.CanSign: false }
-            ? Assessment.True("OldAuthorityTrusted", $"{what} The old CA is trusted until the rotation ends. {Advice}")
+            ? Assessment.True("OldAuthorityTrusted", $"{loss} The old CA is trusted until the rotation ends. {Advice}")
             : Assessment.True(
-                "OldAuthorityDropped", $"{what} Certificates from an earlier CA no longer work. {Advice}");
+                "OldAuthorityDropped", $"{loss} Certificates from an earlier CA no longer work. {Advice}");
     }
 
     private static IEnumerable<string> CertificatesIn(string bundle)

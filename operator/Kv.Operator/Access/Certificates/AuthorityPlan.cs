@@ -8,20 +8,23 @@ public static class AuthorityPlan
 
     public static TimeSpan LeafLife { get; } = TimeSpan.FromDays(90);
 
-    /// <summary>Long enough for every process to reload its certificates. Kubelets update mounted Secrets within 90
-    /// seconds.</summary>
+    /// <summary>The default delay between the steps of a CA rotation. The delay must let every process reload its
+    /// certificates, and kubelets update mounted Secrets within 90 seconds.</summary>
     public static TimeSpan DefaultSettling { get; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>Renewing at two thirds of the lifetime leaves time to notice a failure.</summary>
+    /// <summary>Whether a certificate has passed two thirds of its lifetime, and must be renewed. Renewing that early
+    /// leaves time to notice a failed renewal.</summary>
     public static bool IsDue(IssuedCertificate certificate, DateTimeOffset now) =>
         now >= certificate.NotBefore + ((certificate.NotAfter - certificate.NotBefore) * 2 / 3);
 
     /// <summary>Returns the state after the next CA rotation step, or the same state if no step is due.</summary>
-    /// <param name="isKnown">Whether all Secrets already match this state. The delay starts only then; otherwise a
-    /// Secret that was written late would cut its users off from the others.</param>
+    /// <param name="isKnown">Whether all of the cluster's Secrets already reflect <paramref name="state"/>. The delay
+    /// before the next step starts only then, because the processes that use a Secret which was written late would
+    /// otherwise be unable to connect to the rest.</param>
     /// <param name="isAsked">Whether a user requested an early rotation.</param>
-    /// <param name="settling">The delay between steps.</param>
-    /// <param name="make">Creates a CA.</param>
+    /// <param name="settling">The delay between the steps of a rotation, in which processes reload their
+    /// certificates.</param>
+    /// <param name="make">Creates the new CA when a rotation begins.</param>
     public static AuthorityState Step(
         AuthorityState state,
         bool isKnown,

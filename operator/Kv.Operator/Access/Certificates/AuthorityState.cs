@@ -14,22 +14,26 @@ namespace Kv.Operator.Access.Certificates;
 /// </code></summary>
 public sealed record AuthorityState(IssuedCertificate Current)
 {
-    /// <summary>The new CA: trusted, but not issuing yet.</summary>
+    /// <summary>The new CA in the first step of a rotation, in which it is trusted but issues nothing yet; otherwise
+    /// null.</summary>
     public IssuedCertificate? Next { get; init; }
 
-    /// <summary>The old CA: still trusted, but no longer issuing.</summary>
+    /// <summary>The old CA in the second step of a rotation, in which it is still trusted but no longer issues
+    /// certificates; otherwise null.</summary>
     public IssuedCertificate? Previous { get; init; }
 
-    /// <summary>When the last step was taken.</summary>
+    /// <summary>The time from which the delay before the next step of a rotation is counted.</summary>
     public DateTimeOffset StepAt { get; init; }
 
     /// <summary>Whether no rotation is in progress.</summary>
     public bool IsSteady => this is { Next: null, Previous: null };
 
-    /// <summary>The CA for a certificate that must be issued now.</summary>
+    /// <summary>The CA that signs a certificate which must be issued now. This is the current CA, unless its key was
+    /// lost and it has a successor.</summary>
     public IssuedCertificate Signer => Current.CanSign ? Current : Next ?? Current;
 
-    /// <summary>The current step, for the status; empty if no rotation is in progress.</summary>
+    /// <summary>Describes the current step of a CA rotation for the status. The text is empty if no rotation is in
+    /// progress.</summary>
     public string Describe() => this switch
     {
         { Next: not null } => "CA rotation, step 1 of 2: waiting for members and clients to trust the new CA.",
@@ -38,13 +42,22 @@ public sealed record AuthorityState(IssuedCertificate Current)
         _ => "",
     };
 
-    /// <summary>Whether a certificate for these names needs no renewal. A lost CA cannot renew one, and its successor
-    /// is not trusted everywhere yet.</summary>
-    public bool StillServes(IssuedCertificate leaf, IEnumerable<string> names, DateTimeOffset now) =>
-        leaf.IsPair &&
-        (Current.CanSign ? !AuthorityPlan.IsDue(leaf, now) && leaf.IsBy(Current, names) : now < leaf.NotAfter);
+    /// <summary>Whether an existing leaf certificate for the given names can be kept instead of being renewed.
+    /// </summary>
+    public bool StillServes(IssuedCertificate leaf, IEnumerable<string> names, DateTimeOffset now)
+    {
+        if (!leaf.IsPair)
+            return false;
 
-    /// <summary>Differs between the steps of a rotation.</summary>
+        // If the CA's key was lost, a certificate is kept until it expires. The lost CA cannot renew the certificate,
+        // and the CA's successor is not trusted everywhere yet.
+        if (!Current.CanSign)
+            return now < leaf.NotAfter;
+        return !AuthorityPlan.IsDue(leaf, now) && leaf.IsBy(Current, names);
+    }
+
+    /// <summary>Returns a short hash of the trusted CAs and their order, which differs between the steps of a
+    /// rotation.</summary>
     public string Fingerprint() =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.ASCII.GetBytes(Bundle())).AsSpan(0, 8));
 

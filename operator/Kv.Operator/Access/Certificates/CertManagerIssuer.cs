@@ -17,7 +17,8 @@ namespace Kv.Operator.Access.Certificates;
 /// Secrets like user-provided ones. cert-manager handles renewal.</summary>
 internal sealed class CertManagerIssuer(IKubernetesClient client)
 {
-    /// <summary>On a Secret: the issuer with which cert-manager has written it.</summary>
+    /// <summary>The annotation in which cert-manager records which issuer has signed the certificate in a
+    /// Secret.</summary>
     public const string IssuerName = "cert-manager.io/issuer-name";
 
     private static readonly string[] Usages = ["digital signature", "server auth", "client auth"];
@@ -34,8 +35,8 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
         IssuerReference issuer,
         CancellationToken cancellationToken)
     {
-        V1Certificate? there = await client.GetAsync<V1Certificate>(secret, layout.Namespace, cancellationToken);
-        if (there is not null && there.GetAnnotation(Names.ClusterUid) != layout.Uid)
+        V1Certificate? existing = await client.GetAsync<V1Certificate>(secret, layout.Namespace, cancellationToken);
+        if (existing is not null && existing.GetAnnotation(Names.ClusterUid) != layout.Uid)
         {
             throw new BlockedException(
                 BlockReason.ForeignObject,
@@ -43,9 +44,9 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
                 "Delete it, or give the KvCluster another name.");
         }
 
-        if (there is null)
+        if (existing is null)
             UserSecretGuard.Refuse(await client.GetAsync<V1Secret>(secret, layout.Namespace, cancellationToken));
-        string name = await ChooseNameAsync(layout, secret, subject, there, cancellationToken);
+        string name = await ChooseNameAsync(layout, secret, subject, existing, cancellationToken);
         try
         {
             await client.ApplyAsync(Build(layout, secret, name, names, issuer), Names.FieldManager, cancellationToken);
@@ -58,62 +59,72 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
         }
     }
 
-    /// <summary>Deletes the Certificates of the ports that have left cert-manager, which would otherwise overwrite the
-    /// new issuer's Secrets. They can be left only from a change of issuer, or from before TLS was turned off.
-    /// </summary>
-    /// <param name="holdsUsers">Whether clients must keep their certificates for now.</param>
+    /// <summary>Deletes the Certificate objects of the ports whose issuer is no longer cert-manager, because
+    /// cert-manager would otherwise overwrite the new issuer's Secrets. Such leftover Certificates are looked for only
+    /// during a change of issuer, or while a port does not use TLS yet, because they can remain only from the former
+    /// issuer or from before TLS was turned off.</summary>
+    /// <param name="holdsUsers">Whether clients must keep their present certificates for now. If so, the Certificates
+    /// of the clients are not deleted.</param>
     public async Task ReleaseAsync(ClusterLayout layout, bool holdsUsers, CancellationToken cancellationToken)
     {
         static bool IsChanging(TlsState state) => state.Step != IssuerStep.None || !state.UsesTls;
 
-        List<(string Name, CertificateIssuer Issuer)> left = [];
+        List<(string Name, CertificateIssuer Issuer)> leftovers = [];
         if (layout.Tls?.Peer is { Issuer: not CertificateIssuer.CertManager } peer && IsChanging(layout.TlsState.Peer))
-            left.Add(($"{layout.Name}-peer-tls", peer.Issuer));
+            leftovers.Add(($"{layout.Name}-peer-tls", peer.Issuer));
         if (layout.Tls?.Client is { Issuer: not CertificateIssuer.CertManager } tls &&
             IsChanging(layout.TlsState.Client))
         {
-            string[] ofUsers = holdsUsers ? [] : [layout.UserTlsSecret, .. layout.Users.Select(layout.TlsSecretOf)];
-            left.AddRange(ofUsers.Prepend($"{layout.Name}-client-tls").Select(name => (name, tls.Issuer)));
+            string[] clientSecrets =
+                holdsUsers ? [] : [layout.UserTlsSecret, .. layout.Users.Select(layout.TlsSecretOf)];
+            leftovers.AddRange(clientSecrets.Prepend($"{layout.Name}-client-tls").Select(name => (name, tls.Issuer)));
         }
 
-        foreach ((string name, CertificateIssuer issuer) in left)
+        foreach ((string name, CertificateIssuer issuer) in leftovers)
         {
-            // If the spec names the Secret itself, nothing else may renew it.
+            // A Certificate stays if the spec names its Secret as a user-provided Secret, because there may be nothing
+            // else that renews that Secret.
             bool isNamed = issuer == CertificateIssuer.Secret &&
                 (name == layout.ClientTlsSecret || name == layout.PeerTlsSecret);
             if (isNamed || await FindOwnAsync(layout, name, cancellationToken) is not { } certificate)
                 continue;
 
-            // The Secret comes first, because only the Certificate shows that it is this cluster's.
+            // The Secret is taken over before the Certificate is deleted, because only the Certificate shows that the
+            // Secret belongs to this cluster.
             await client.ModifyAsync<V1Secret>(
                 name, layout.Namespace, secret => TakeOver(layout, secret), cancellationToken);
             await client.DeleteAsync(certificate, cancellationToken);
         }
     }
 
-    /// <summary>cert-manager's explanation of why the Secret does not exist yet.</summary>
+    /// <summary>Returns cert-manager's explanation of why it has not created the Secret yet, in parentheses for
+    /// appending to a message. The text is empty if cert-manager gives no explanation.</summary>
     public async Task<string> WhyNotAsync(ClusterLayout layout, string secret, CancellationToken cancellationToken)
     {
-        V1Certificate? asked = await client.GetAsync<V1Certificate>(secret, layout.Namespace, cancellationToken);
-        string? said = asked?.Status.Conditions?.FirstOrDefault(
+        V1Certificate? certificate = await client.GetAsync<V1Certificate>(secret, layout.Namespace, cancellationToken);
+        string? explanation = certificate?.Status.Conditions?.FirstOrDefault(
             each => each is { Type: "Ready", Status: "False" })?.Message;
-        return string.IsNullOrEmpty(said) ? "" : $" ({said.TrimEnd('.')})";
+        return string.IsNullOrEmpty(explanation) ? "" : $" ({explanation.TrimEnd('.')})";
     }
 
+    /// <summary>Returns the named Certificate if it belongs to this cluster; otherwise null.</summary>
     private async Task<V1Certificate?> FindOwnAsync(
         ClusterLayout layout, string name, CancellationToken cancellationToken)
     {
         try
         {
-            V1Certificate? there = await client.GetAsync<V1Certificate>(name, layout.Namespace, cancellationToken);
-            return there?.GetAnnotation(Names.ClusterUid) == layout.Uid ? there : null;
+            V1Certificate? existing = await client.GetAsync<V1Certificate>(name, layout.Namespace, cancellationToken);
+            return existing?.GetAnnotation(Names.ClusterUid) == layout.Uid ? existing : null;
         }
         catch (KubernetesException exception) when (exception.IsForbidden)
         {
-            return null; // An operator without these permissions has created no Certificate.
+            // An operator that may not read Certificates cannot have created any.
+            return null;
         }
     }
 
+    /// <summary>Makes the cluster the owner of a Secret that cert-manager has written. Returns false, and changes
+    /// nothing, if the Secret belongs to a KvUser.</summary>
     private static bool TakeOver(ClusterLayout layout, V1Secret secret)
     {
         if (UserSecretGuard.ProblemOf(secret) is not null)
@@ -126,29 +137,33 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
         return true;
     }
 
-    /// <summary>Changes to the host name only if the issuer has refused the usual name and never issued it, because a
-    /// common name may be an etcd user.</summary>
+    /// <summary>Chooses the common name for a Certificate: the usual name, or the form that is a valid host name. A
+    /// name that has been issued must not change, because a common name may be an etcd user. So the host name is chosen
+    /// only if it is in use already, or if the issuer has refused the usual name and no certificate has been issued
+    /// yet.</summary>
     private async Task<string> ChooseNameAsync(
         ClusterLayout layout,
         string secret,
         CommonName subject,
-        V1Certificate? there,
+        V1Certificate? existing,
         CancellationToken cancellationToken)
     {
-        if (subject.Usual == subject.AsHostName || there?.Spec.CommonName == subject.AsHostName)
+        if (subject.Usual == subject.AsHostName || existing?.Spec.CommonName == subject.AsHostName)
             return subject.AsHostName;
-        bool isRefused = there?.Status.Conditions?.Any(each => each is { Type: "Issuing", Status: "False" } &&
-            each.Message?.Contains(subject.Usual, StringComparison.Ordinal) == true) == true;
-        if (there is not null && !isRefused)
+        bool RefusesUsualName(V1Condition condition) => condition is { Type: "Issuing", Status: "False" } &&
+            condition.Message?.Contains(subject.Usual, StringComparison.Ordinal) == true;
+        bool isRefused = existing?.Status.Conditions?.Any(RefusesUsualName) == true;
+        if (existing is not null && !isRefused)
             return subject.Usual;
 
-        // The Secret outlives a deleted cluster, whose volumes and users may be resumed.
-        string? issued = NameIn(await client.GetAsync<V1Secret>(secret, layout.Namespace, cancellationToken));
-        bool mayChange = isRefused && issued is null && !layout.Users.Contains(subject.AsHostName);
-        return mayChange || issued == subject.AsHostName ? subject.AsHostName : subject.Usual;
+        // The Secret may have a certificate although no Certificate object exists, because the Secret outlives a
+        // deleted cluster. Its common name is kept, because that cluster's volumes and etcd users may be in use again.
+        string? issuedName = CommonNameIn(await client.GetAsync<V1Secret>(secret, layout.Namespace, cancellationToken));
+        bool mayChange = isRefused && issuedName is null && !layout.Users.Contains(subject.AsHostName);
+        return mayChange || issuedName == subject.AsHostName ? subject.AsHostName : subject.Usual;
     }
 
-    private static string? NameIn(V1Secret? secret)
+    private static string? CommonNameIn(V1Secret? secret)
     {
         if (secret?.Data is not { } data || !data.TryGetValue("tls.crt", out byte[]? pem))
             return null;

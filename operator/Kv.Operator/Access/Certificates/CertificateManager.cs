@@ -1,8 +1,5 @@
 using System.Collections.Concurrent;
-using System.Globalization;
 using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
-using System.Text;
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
@@ -19,13 +16,9 @@ namespace Kv.Operator.Access.Certificates;
 /// </summary>
 public sealed class CertificateManager(IKubernetesClient client, TimeProvider clock) : ICertificateManager
 {
-    private const string CertificateKey = "tls.crt";
-    private const string PrivateKey = "tls.key";
-    private const string AuthorityKey = "ca.crt";
-    private const string StepKey = "step-at";
-
-    /// <summary>Istio's sidecar forwards incoming connections from this address. Members check a peer's source address
-    /// against its certificate. Like localhost, the address is usable only inside the member's own pod.</summary>
+    /// <summary>Istio's sidecar forwards incoming connections from this address. The address is added to the peer
+    /// certificate, because members check a peer's source address against the peer's certificate. That is safe because,
+    /// like localhost, the address is usable only inside the member's own pod.</summary>
     private const string SidecarAddress = "127.0.0.6";
 
     /// <summary>How long validated Secrets are cached while the cluster is changing.</summary>
@@ -38,12 +31,13 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
 
     private readonly CertManagerIssuer _certManager = new(client);
     private readonly TlsBridge _bridge = new(client, clock);
-    private readonly ConcurrentDictionary<string, Checked> _checked = new();
+    private readonly ConcurrentDictionary<string, CachedCheck> _cache = new();
 
     /// <summary>The delay between the steps of a CA rotation.</summary>
     public TimeSpan Settling { get; init; } = AuthorityPlan.DefaultSettling;
 
-    // Recheck often enough that a rotation step is late by at most half its delay.
+    // While a cluster is changing, its Secrets are read again often enough that a step of a CA rotation is late by at
+    // most half the delay between steps.
     private TimeSpan Recheck => Settling / 2 < RecheckAfter ? Settling / 2 : RecheckAfter;
 
     public async Task<ClusterCertificates> PrepareAsync(
@@ -53,28 +47,34 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         if (tls is null)
             return ClusterCertificates.None;
 
-        // A new generation or rotation annotation may require new certificates, so it invalidates the cache.
-        string asked =
+        // A cached result counts only for the same generation, rotation annotation and TLS state, because a change of
+        // any of these may require new certificates.
+        string request =
             $"{layout.Cluster.Generation()} {layout.Cluster.GetAnnotation(Names.RotateAuthority)} {layout.TlsState}";
-        if (_checked.TryGetValue(layout.Uid, out Checked? known) && known.Asked == asked && IsRecent(known, layout))
-            return known.Certificates;
+        CachedCheck? cached = _cache.GetValueOrDefault(layout.Uid);
+        if (cached is not null && cached.Request == request && IsRecent(cached, layout))
+            return cached.Certificates;
 
-        (ClusterCertificates kept, bool isSteady, string bundle) =
+        (ClusterCertificates certificates, bool isSteady, string bundle) =
             await KeepAsync(layout, tls, mayChange, cancellationToken);
-        foreach ((string uid, Checked old) in _checked)
+        foreach ((string uid, CachedCheck old) in _cache)
         {
-            // An entry must outlast its next check, which needs the bundle if all Secrets were deleted.
+            // A cache entry must outlast the next check of its cluster. If all Secrets have been deleted by then, the
+            // entry has the operator's only copy of the CA bundle.
             if (clock.GetUtcNow() - old.At > 2 * (RecheckAtRestAfter + layout.Defaults.Pace.RereadRound))
-                _checked.TryRemove(uid, out _);
+                _cache.TryRemove(uid, out _);
         }
 
-        // The Service of a new cluster is created right after its first certificates.
+        // The result for a new cluster, which has no phase yet, is not cached. The cluster's Service is created right
+        // after its first certificates, and the Service's addresses must then be added to them.
         if (mayChange && layout.Cluster.Status?.Phase is not null)
-            _checked[layout.Uid] = new Checked(asked, clock.GetUtcNow(), kept, isSteady, bundle);
-        return kept;
+            _cache[layout.Uid] = new CachedCheck(request, clock.GetUtcNow(), certificates, isSteady, bundle);
+        return certificates;
     }
 
-    private bool IsRecent(Checked known, ClusterLayout layout)
+    /// <summary>Whether a cached result is recent enough to be used without reading the cluster's Secrets
+    /// again.</summary>
+    private bool IsRecent(CachedCheck known, ClusterLayout layout)
     {
         DateTimeOffset due = known.IsSteady && layout.Cluster.Status?.Phase == "Running"
             ? layout.Defaults.Pace.NextRead(layout.Uid, known.At, RecheckAtRestAfter)
@@ -82,28 +82,20 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         return clock.GetUtcNow() < due;
     }
 
-    /// <returns>The certificates, whether the CA and the addresses are expected to stay unchanged, and the bundle
-    /// of the operator's CA, if any.</returns>
+    /// <summary>Reads and checks all of a cluster's certificate Secrets. If <paramref name="mayChange"/> is true, it
+    /// also creates and renews the CA, the certificates and the generated passwords.</summary>
+    /// <returns>The state of the certificates; whether the CA and the Service's addresses are expected to stay
+    /// unchanged; and the CA bundle in PEM, which is empty unless the operator has its own CA.</returns>
     private async Task<(ClusterCertificates Kept, bool IsSteady, string Bundle)> KeepAsync(
         ClusterLayout layout, TlsSpec tls, bool mayChange, CancellationToken cancellationToken)
     {
-        bool isOurs = tls.Client is { Issuer: CertificateIssuer.Operator } ||
+        bool usesOwnAuthority = tls.Client is { Issuer: CertificateIssuer.Operator } ||
             tls.Peer is { Issuer: CertificateIssuer.Operator };
-        V1Secret? stored = isOurs ? await AuthorityAsync(layout, mayChange, cancellationToken) : null;
-        AuthorityState? authority = stored is null ? null : Read(stored);
+        V1Secret? stored = usesOwnAuthority ? await AuthorityAsync(layout, mayChange, cancellationToken) : null;
+        AuthorityState? authority = stored is null ? null : AuthoritySecretFormat.Read(stored);
         if (mayChange)
             await AskCertManagerAsync(layout, tls, cancellationToken);
-        V1Secret? peer = tls.Peer switch
-        {
-            null => null,
-            _ when !mayChange && !IsMounted(layout.TlsState.Peer) => null,
-            { Issuer: CertificateIssuer.CertManager } =>
-                await ManagedAsync(layout, layout.PeerTlsSecret, cancellationToken),
-            { Issuer: CertificateIssuer.Secret } => await ProvidedAsync(layout, TlsPort.Peer, cancellationToken),
-            _ => await LeafAsync(
-                layout, layout.PeerTlsSecret, CommonName.OfPeers(layout), [.. layout.ServerNames(), SidecarAddress],
-                authority, mayChange, cancellationToken),
-        };
+        V1Secret? peer = await ForPeersAsync(layout, tls, authority, mayChange, cancellationToken);
         ServiceAddresses addresses = await ServiceAddresses.ReadAsync(client, layout, cancellationToken);
         (V1Secret? member, V1Secret? user) =
             await ForClientsAsync(layout, addresses, authority, mayChange, cancellationToken);
@@ -113,8 +105,9 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
             await GeneratedLogins.CreateAsync(client, layout, cancellationToken);
         }
 
-        V1Secret? own = await ReadOperatorUserAsync(layout, isRequired: mayChange, cancellationToken);
-        DateTimeOffset? end = new[] { peer, member, user, own }.Select(EndOf).Min();
+        V1Secret? operatorUser = await ReadOperatorUserAsync(layout, isRequired: mayChange, cancellationToken);
+        DateTimeOffset? earliestExpiry =
+            new[] { peer, member, user, operatorUser }.Select(TlsSecrets.ValidateAndGetExpiry).Min();
         Dictionary<TlsPort, V1Secret> bridges = [];
         foreach ((TlsPort port, V1Secret? issued) in new[] { (TlsPort.Client, member), (TlsPort.Peer, peer) })
         {
@@ -122,23 +115,61 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
                 bridges[port] = bridge;
         }
 
-        TlsCredentials? trust = bridges.GetValueOrDefault(TlsPort.Client) is { } both
-            ? TrustOf(own ?? both)! with { Authorities = both.Text(AuthorityKey) }
-            : TrustOf(own ?? member);
-        var kept = new ClusterCertificates(trust, end)
+        TlsCredentials? trust = CredentialsOfOperator(operatorUser, member, bridges.GetValueOrDefault(TlsPort.Client));
+        var kept = new ClusterCertificates(trust, earliestExpiry)
         {
             BridgedAt = bridges.ToDictionary(each => each.Key, each => TlsBridge.TimeOf(each.Value)),
             Rotation = authority?.Describe() ?? "",
             Loss = stored is null ? null : AuthorityLoss.Of(stored, authority!, clock.GetUtcNow()),
         };
-        return (kept, authority is null or { IsSteady: true } && addresses.AreFinal, authority?.Bundle() ?? "");
+        bool isRotating = authority is { IsSteady: false };
+        return (kept, !isRotating && addresses.AreFinal, authority?.Bundle() ?? "");
     }
 
-    // A fault in a Secret that no pod mounts yet must not keep the operator from reading the others.
+    /// <summary>Returns the TLS credentials with which the operator calls the members; null if there are none yet. The
+    /// operator uses its own user's certificate if it has such a user, and otherwise the members' certificate.
+    /// </summary>
+    private static TlsCredentials? CredentialsOfOperator(V1Secret? operatorUser, V1Secret? member, V1Secret? bridge)
+    {
+        if (bridge is null)
+            return TlsSecrets.TrustOf(operatorUser ?? member);
+
+        // While the issuer changes, the operator must trust the CAs of both issuers, which only the bridge Secret has.
+        TlsCredentials credentials = TlsSecrets.TrustOf(operatorUser ?? bridge)!;
+        return credentials with { Authorities = bridge.Text(TlsSecrets.AuthorityKey) };
+    }
+
+    /// <summary>Whether the members mount the issuer's own Secret for a port. A pass that only reads skips any other
+    /// Secret, because a problem in a Secret that no pod uses must not keep the operator from reading the
+    /// rest.</summary>
     private static bool IsMounted(TlsState state) => state is { HasCertificates: true, MountsBridge: false };
 
-    // Clients keep their certificates and their CA until the members present a certificate of the new issuer.
-    private static bool HoldsUsers(ClusterLayout layout) => layout.TlsState.Client.Step == IssuerStep.Trusting;
+    /// <summary>Whether the clients' Secrets must stay unchanged for now. During a change of issuer, clients keep their
+    /// certificates and their CA until the members present a certificate of the new issuer.</summary>
+    private static bool MustKeepClientSecrets(ClusterLayout layout) =>
+        layout.TlsState.Client.Step == IssuerStep.Trusting;
+
+    /// <summary>Returns the Secret with the certificate that members present to each other. Returns null without peer
+    /// TLS. A pass that only reads also gets null if that Secret is not in use yet.</summary>
+    private async Task<V1Secret?> ForPeersAsync(
+        ClusterLayout layout,
+        TlsSpec tls,
+        AuthorityState? authority,
+        bool mayChange,
+        CancellationToken cancellationToken)
+    {
+        if (tls.Peer is null)
+            return null;
+        if (!mayChange && !IsMounted(layout.TlsState.Peer))
+            return null;
+        if (tls.Peer.Issuer == CertificateIssuer.CertManager)
+            return await ManagedAsync(layout, layout.PeerTlsSecret, cancellationToken);
+        if (tls.Peer.Issuer == CertificateIssuer.Secret)
+            return await ProvidedAsync(layout, TlsPort.Peer, cancellationToken);
+        return await LeafAsync(
+            layout, layout.PeerTlsSecret, CommonName.OfPeers(layout), [.. layout.ServerNames(), SidecarAddress],
+            authority, mayChange, cancellationToken);
+    }
 
     /// <summary>Returns the Secrets with the members' server certificate and, if the operator issues one, the client
     /// certificate.</summary>
@@ -156,7 +187,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         if (tls.Client.Issuer == CertificateIssuer.Secret)
             return (await ProvidedAsync(layout, TlsPort.Client, cancellationToken), null);
 
-        V1Secret? user = authority is null || HoldsUsers(layout)
+        V1Secret? user = authority is null || MustKeepClientSecrets(layout)
             ? null
             : await LeafAsync(
                 layout, layout.UserTlsSecret, CommonName.OfAnyUser(layout), [], authority, mayChange,
@@ -168,10 +199,11 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         return (member, user);
     }
 
+    /// <summary>Issues a client certificate for each user that the spec lists, or asks cert-manager for it.</summary>
     private async Task IssueForUsersAsync(
         ClusterLayout layout, AuthorityState? authority, CancellationToken cancellationToken)
     {
-        foreach (string user in HoldsUsers(layout) ? [] : layout.Users)
+        foreach (string user in MustKeepClientSecrets(layout) ? [] : layout.Users)
         {
             var subject = CommonName.OfUser(user);
             if (layout.Tls!.Client is { Issuer: CertificateIssuer.CertManager, IssuerRef: { } issuer })
@@ -186,8 +218,10 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         }
     }
 
-    /// <param name="isRequired">If false, a missing Secret is not an error, so that the operator can keep observing
-    /// a running cluster with the server certificate.</param>
+    /// <summary>Returns the Secret with the client certificate that the spec tells the operator to use; null if the
+    /// spec names no such user.</summary>
+    /// <param name="isRequired">If false, a missing Secret gives null instead of an exception, so that the operator can
+    /// keep observing a running cluster with the members' server certificate.</param>
     private async Task<V1Secret?> ReadOperatorUserAsync(
         ClusterLayout layout, bool isRequired, CancellationToken cancellationToken)
     {
@@ -197,129 +231,111 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         if (isRequired && tls.Issuer == CertificateIssuer.CertManager)
             return await ManagedAsync(layout, name, cancellationToken);
         V1Secret? secret = await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken);
-        return isRequired ? RequireKeys(secret, name) : secret;
+        return isRequired ? TlsSecrets.RequireKeys(secret, name) : secret;
     }
 
-    /// <exception cref="BlockedException">The Secret's contents are unusable for TLS.</exception>
-    private static DateTimeOffset? EndOf(V1Secret? leaf)
-    {
-        if (leaf is null)
-            return null;
-
-        // Without these checks, a bad Secret would show up only as unresponsive members.
-        var certificate = new IssuedCertificate(leaf.Text(CertificateKey), leaf.Text(PrivateKey));
-        string? empty =
-            new[] { CertificateKey, AuthorityKey }.FirstOrDefault(key => !HasCertificate(leaf, key));
-        string? problem = empty is not null
-            ? $"{empty} in the Secret {leaf.Name()} is not a valid certificate."
-            : certificate.IsPair
-                ? null
-                : $"{PrivateKey} in the Secret {leaf.Name()} does not match {CertificateKey}.";
-        return problem is null ? certificate.NotAfter : throw new BlockedException(BlockReason.ForeignObject, problem);
-    }
-
-    private static bool HasCertificate(V1Secret leaf, string key)
-    {
-        var certificates = new X509Certificate2Collection();
-        try
-        {
-            certificates.ImportFromPem(leaf.Text(key));
-        }
-        catch (CryptographicException)
-        {
-            return false;
-        }
-
-        foreach (X509Certificate2 each in certificates)
-            each.Dispose();
-        return certificates.Count > 0;
-    }
-
-    private static TlsCredentials? TrustOf(V1Secret? leaf) => leaf is null
-        ? null
-        : new TlsCredentials(leaf.Text(AuthorityKey), leaf.Text(CertificateKey), leaf.Text(PrivateKey));
-
+    /// <summary>Requests the certificates of the ports whose issuer is cert-manager, after deleting the Certificates of
+    /// the ports that have changed to another issuer.</summary>
     private async Task AskCertManagerAsync(ClusterLayout layout, TlsSpec tls, CancellationToken cancellationToken)
     {
-        await _certManager.ReleaseAsync(layout, HoldsUsers(layout), cancellationToken);
-        if (tls.Peer is { Issuer: CertificateIssuer.CertManager, IssuerRef: { } ofPeers })
+        await _certManager.ReleaseAsync(layout, MustKeepClientSecrets(layout), cancellationToken);
+        if (tls.Peer is { Issuer: CertificateIssuer.CertManager, IssuerRef: { } peerIssuer })
         {
             await _certManager.AskAsync(
-                layout, layout.PeerTlsSecret, CommonName.OfPeers(layout), layout.ServerNames(), ofPeers,
+                layout, layout.PeerTlsSecret, CommonName.OfPeers(layout), layout.ServerNames(), peerIssuer,
                 cancellationToken);
         }
 
-        if (tls.Client is { Issuer: CertificateIssuer.CertManager, IssuerRef: { } ofClients })
+        if (tls.Client is { Issuer: CertificateIssuer.CertManager, IssuerRef: { } clientIssuer })
         {
             IReadOnlyList<string> names = [.. layout.ServerNames(), .. layout.ExtraNames()];
             await _certManager.AskAsync(
-                layout, layout.ClientTlsSecret, CommonName.OfMembers(layout), names, ofClients, cancellationToken);
-            if (HoldsUsers(layout))
+                layout, layout.ClientTlsSecret, CommonName.OfMembers(layout), names, clientIssuer, cancellationToken);
+            if (MustKeepClientSecrets(layout))
                 return;
             await _certManager.AskAsync(
-                layout, layout.UserTlsSecret, CommonName.OfAnyUser(layout), [], ofClients, cancellationToken);
+                layout, layout.UserTlsSecret, CommonName.OfAnyUser(layout), [], clientIssuer, cancellationToken);
         }
     }
 
-    /// <summary>The Secret that the user supplies.</summary>
+    /// <summary>Returns the Secret that the user supplies for a port. If that Secret was deleted during a change of
+    /// issuer, a stand-in is returned. Throws if there is no complete Secret.</summary>
     private async Task<V1Secret> ProvidedAsync(ClusterLayout layout, TlsPort port, CancellationToken token)
     {
         string name = port == TlsPort.Client ? layout.ClientTlsSecret : layout.PeerTlsSecret;
         V1Secret? secret = await client.GetAsync<V1Secret>(name, layout.Namespace, token) ??
             await _bridge.FindStandInAsync(layout, port, name, token);
-        return RequireKeys(secret, secret?.Name() ?? name);
+        return TlsSecrets.RequireKeys(secret, secret?.Name() ?? name);
     }
 
-    /// <summary>The Secret that cert-manager makes.</summary>
-    private async Task<V1Secret> ManagedAsync(ClusterLayout layout, string name, CancellationToken cancellationToken) =>
-        await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken) is { } secret
-            ? RequireKeys(secret, name)
-            : throw new CertificatePendingException(
-                $"cert-manager to issue {name}{await _certManager.WhyNotAsync(layout, name, cancellationToken)}");
+    /// <summary>Returns a Secret that cert-manager has written.</summary>
+    /// <exception cref="CertificatePendingException">cert-manager has not created the Secret yet.</exception>
+    private async Task<V1Secret> ManagedAsync(ClusterLayout layout, string name, CancellationToken cancellationToken)
+    {
+        V1Secret? secret = await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken);
+        if (secret is not null)
+            return TlsSecrets.RequireKeys(secret, name);
+        string explanation = await _certManager.WhyNotAsync(layout, name, cancellationToken);
+        throw new CertificatePendingException($"cert-manager to issue {name}{explanation}");
+    }
 
-    /// <summary>Creates or rotates the CA, and returns its Secret.</summary>
+    /// <summary>Returns the Secret of the cluster's CA, after creating the CA or taking a due step of its rotation. If
+    /// <paramref name="mayChange"/> is false, the Secret is only read, and the result is null if it is
+    /// missing.</summary>
     private async Task<V1Secret?> AuthorityAsync(
         ClusterLayout layout, bool mayChange, CancellationToken cancellationToken)
     {
         V1Secret? secret = await client.GetAsync<V1Secret>(layout.AuthoritySecret, layout.Namespace, cancellationToken);
-        RefuseForeign(secret, layout);
+        TlsSecrets.RefuseForeign(secret, layout);
         if (!mayChange)
             return secret;
 
         IssuedCertificate Make() => IssuedCertificate.MakeAuthority(
             $"{layout.Namespace}/{layout.Name} {Serial()}", clock.GetUtcNow(), AuthorityPlan.AuthorityLife);
-        // An annotation value that has not been handled yet requests a CA rotation.
-        string asked = layout.Cluster.GetAnnotation(Names.RotateAuthority) ?? "";
-        if (secret is null)
-            return await CreateAuthorityAsync(layout, Make(), asked, cancellationToken);
 
-        string done = secret.GetAnnotation(Names.RotateAuthority) ?? "";
-        AuthorityState state = Read(secret);
-        bool isKnown = state.IsSteady || await IsKnownAsync(layout, state, cancellationToken);
-        AuthorityState next = AuthorityPlan.Step(state, isKnown, asked != done, clock.GetUtcNow(), Settling, Make);
+        // The cluster's annotation requests a CA rotation if its value differs from the last value that was handled,
+        // which is saved on the CA's Secret.
+        string requestedRotation = layout.Cluster.GetAnnotation(Names.RotateAuthority) ?? "";
+        if (secret is null)
+            return await CreateAuthorityAsync(layout, Make(), requestedRotation, cancellationToken);
+
+        string handledRotation = secret.GetAnnotation(Names.RotateAuthority) ?? "";
+        AuthorityState state = AuthoritySecretFormat.Read(secret);
+        bool isDistributed = state.IsSteady || await IsDistributedAsync(layout, state, cancellationToken);
+        bool isRequested = requestedRotation != handledRotation;
+        AuthorityState next = AuthorityPlan.Step(state, isDistributed, isRequested, clock.GetUtcNow(), Settling, Make);
         if (next == state)
             return secret;
 
-        bool isBegun = state.Next is null && next.Next is not null;
-        return await RewriteAsync(secret, Write(layout, next, isBegun ? asked : done), cancellationToken);
+        // A request counts as handled only when a rotation begins, so a request during a rotation causes another.
+        bool beginsRotation = state.Next is null && next.Next is not null;
+        V1Secret desired =
+            AuthoritySecretFormat.Write(layout, next, beginsRotation ? requestedRotation : handledRotation);
+        return await RewriteAsync(secret, desired, cancellationToken);
     }
 
-    /// <summary>Stores a cluster's first CA, or the successor of one whose Secret was deleted.</summary>
+    /// <summary>Creates the Secret of a cluster's CA. If the members already trust a CA whose Secret was deleted, a
+    /// rotation from that lost CA to the new CA begins, and the loss is recorded.</summary>
     private async Task<V1Secret> CreateAuthorityAsync(
-        ClusterLayout layout, IssuedCertificate made, string asked, CancellationToken cancellationToken)
+        ClusterLayout layout, IssuedCertificate made, string requestedRotation, CancellationToken cancellationToken)
     {
-        List<string> bundles = [_checked.GetValueOrDefault(layout.Uid)?.Bundle ?? ""];
+        List<string> bundles = [_cache.GetValueOrDefault(layout.Uid)?.Bundle ?? ""];
         foreach (string name in IssuedSecrets(layout))
         {
             V1Secret? leaf = await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken);
             if (leaf is not null && leaf.GetAnnotation(Names.ClusterUid) == layout.Uid)
-                bundles.Add(leaf.Text(AuthorityKey));
+                bundles.Add(leaf.Text(TlsSecrets.AuthorityKey));
         }
 
         AuthorityState state = AuthorityLoss.Replace(bundles, made, clock.GetUtcNow());
-        V1Secret secret = Write(layout, state, asked);
-        bool isFirst = layout.TlsState is { Client.Step: IssuerStep.Trusting } or { Peer.Step: IssuerStep.Trusting };
-        if (!state.IsSteady || (layout.Cluster.Status?.CertificatesExpireAt is not null && !isFirst))
+        V1Secret secret = AuthoritySecretFormat.Write(layout, state, requestedRotation);
+
+        // A cluster that has had certificates has lost its CA, unless it is just changing to the operator as issuer.
+        bool isChangingIssuer =
+            layout.TlsState is { Client.Step: IssuerStep.Trusting } or { Peer.Step: IssuerStep.Trusting };
+        bool hadCertificates = layout.Cluster.Status?.CertificatesExpireAt is not null;
+        bool isOldAuthorityFound = !state.IsSteady;
+        if (isOldAuthorityFound || (hadCertificates && !isChangingIssuer))
             AuthorityLoss.RecordLoss(secret, clock.GetUtcNow());
         return await client.CreateAsync(secret, cancellationToken);
     }
@@ -335,23 +351,25 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
             : Array.Empty<string>(),
     ];
 
-    /// <summary>Whether all Secrets issued by the CA match its state. Secrets are written atomically, so comparing
-    /// their CA bundle is enough.</summary>
-    private async Task<bool> IsKnownAsync(
+    /// <summary>Whether all Secrets that the CA issues, including those of KvUsers, reflect the present step of its
+    /// rotation. Secrets are written atomically, so comparing their CA bundle is enough.</summary>
+    private async Task<bool> IsDistributedAsync(
         ClusterLayout layout, AuthorityState state, CancellationToken cancellationToken)
     {
         foreach (string name in IssuedSecrets(layout))
         {
             V1Secret? leaf = await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken);
-            if (leaf is null || leaf.Text(AuthorityKey) != state.Bundle())
+            if (leaf is null || leaf.Text(TlsSecrets.AuthorityKey) != state.Bundle())
                 return false;
         }
 
-        return layout.Cluster.Status?.Auth?.Authority is not { } ofUsers || ofUsers == state.Fingerprint();
+        string? usersFingerprint = layout.Cluster.Status?.Auth?.Authority;
+        return usersFingerprint is null || usersFingerprint == state.Fingerprint();
     }
 
-    /// <summary>Returns a leaf certificate's Secret, issuing it if the operator is the issuer; null if it does not
-    /// exist yet.</summary>
+    /// <summary>Returns the Secret of a leaf certificate. If the operator is the issuer, the certificate is first
+    /// issued or renewed as needed. The result is null only if the Secret is missing and <paramref name="mayChange"/>
+    /// is false.</summary>
     private async Task<V1Secret?> LeafAsync(
         ClusterLayout layout,
         string name,
@@ -363,28 +381,29 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     {
         V1Secret? secret = await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken);
         if (authority is null)
-            return RequireKeys(secret, name);
-        RefuseForeign(secret, layout);
-        if (!mayChange || (secret is not null && IsGood(secret, names, authority)))
+            return TlsSecrets.RequireKeys(secret, name);
+        TlsSecrets.RefuseForeign(secret, layout);
+        if (!mayChange || (secret is not null && IsUpToDate(secret, names, authority)))
             return secret;
 
         IssuedCertificate leaf = authority.Signer.Issue(
             subject.Usual, names, clock.GetUtcNow(), AuthorityPlan.LeafLife, RandomNumberGenerator.GetBytes(16));
         bool isOnlyBundleNew = secret is not null && IsLeafGood(secret, names, authority);
         if (isOnlyBundleNew)
-            leaf = new IssuedCertificate(secret!.Text(CertificateKey), secret!.Text(PrivateKey));
-        V1Secret desired = Secret(layout, name, new Dictionary<string, string>
+            leaf = new IssuedCertificate(secret!.Text(TlsSecrets.CertificateKey), secret!.Text(TlsSecrets.PrivateKey));
+        V1Secret desired = TlsSecrets.Build(layout, name, new Dictionary<string, string>
         {
-            [CertificateKey] = leaf.Certificate,
-            [PrivateKey] = leaf.Key,
-            [AuthorityKey] = authority.Bundle(),
+            [TlsSecrets.CertificateKey] = leaf.Certificate,
+            [TlsSecrets.PrivateKey] = leaf.Key,
+            [TlsSecrets.AuthorityKey] = authority.Bundle(),
         });
         return secret is null
             ? await client.CreateAsync(desired, cancellationToken)
             : await RewriteAsync(secret, desired, cancellationToken);
     }
 
-    /// <summary>Replaces the data, and keeps the labels and annotations that other tools have added.</summary>
+    /// <summary>Patches a Secret with the desired data and annotations. Labels and annotations that other tools have
+    /// added are kept.</summary>
     private Task<V1Secret> RewriteAsync(V1Secret read, V1Secret desired, CancellationToken cancellationToken)
     {
         V1Secret changed = KubernetesJson.Clone(read);
@@ -394,84 +413,19 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         return client.PatchAsync(read, changed, cancellationToken);
     }
 
-    private bool IsGood(V1Secret secret, IReadOnlyList<string> names, AuthorityState authority) =>
-        secret.Text(AuthorityKey) == authority.Bundle() && IsLeafGood(secret, names, authority);
+    private bool IsUpToDate(V1Secret secret, IReadOnlyList<string> names, AuthorityState authority) =>
+        secret.Text(TlsSecrets.AuthorityKey) == authority.Bundle() && IsLeafGood(secret, names, authority);
 
-    private bool IsLeafGood(V1Secret secret, IReadOnlyList<string> names, AuthorityState authority) =>
-        authority.StillServes(
-            new IssuedCertificate(secret.Text(CertificateKey), secret.Text(PrivateKey)), names, clock.GetUtcNow());
-
-    private static V1Secret RequireKeys(V1Secret? secret, string name)
+    private bool IsLeafGood(V1Secret secret, IReadOnlyList<string> names, AuthorityState authority)
     {
-        if (secret is null)
-            throw new BlockedException(BlockReason.ForeignObject, $"The Secret {name} does not exist.");
-        UserSecretGuard.Refuse(secret);
-        string[] keys = [CertificateKey, PrivateKey, AuthorityKey];
-        string[] missing = [.. keys.Where(key => secret.Text(key).Length == 0)];
-        return missing.Length == 0
-            ? secret
-            : throw new BlockedException(
-                BlockReason.ForeignObject, $"The Secret {name} is missing {string.Join(" and ", missing)}.");
+        var leaf = new IssuedCertificate(secret.Text(TlsSecrets.CertificateKey), secret.Text(TlsSecrets.PrivateKey));
+        return authority.StillServes(leaf, names, clock.GetUtcNow());
     }
 
-    internal static void RefuseForeign(V1Secret? secret, ClusterLayout layout)
-    {
-        if (secret is not null && secret.GetAnnotation(Names.ClusterUid) != layout.Uid)
-        {
-            throw new BlockedException(
-                BlockReason.ForeignObject,
-                $"The Secret {secret.Name()} already exists and does not belong to this cluster. " +
-                "Delete it, or give the KvCluster another name.");
-        }
-    }
-
-    internal static AuthorityState Read(V1Secret secret)
-    {
-        IssuedCertificate? Part(string prefix) => secret.Text(prefix + CertificateKey) is { Length: > 0 } certificate
-            ? new IssuedCertificate(certificate, secret.Text(prefix + PrivateKey))
-            : null;
-        const DateTimeStyles Utc = DateTimeStyles.AssumeUniversal;
-        _ = DateTimeOffset.TryParse(
-            secret.Text(StepKey), CultureInfo.InvariantCulture, Utc, out DateTimeOffset step);
-        return new AuthorityState(
-            Part("") ?? throw new BlockedException(
-                BlockReason.ForeignObject, $"The Secret {secret.Name()} is missing {CertificateKey}."))
-        {
-            Next = Part("next-"),
-            Previous = Part("previous-"),
-            StepAt = step,
-        };
-    }
-
-    private static V1Secret Write(ClusterLayout layout, AuthorityState state, string asked)
-    {
-        var texts = new Dictionary<string, string>
-        {
-            [StepKey] = state.StepAt.ToString("O", CultureInfo.InvariantCulture),
-        };
-        foreach ((string prefix, IssuedCertificate? part) in
-            new[] { ("", state.Current), ("next-", state.Next), ("previous-", state.Previous) })
-        {
-            if (part is null)
-                continue;
-            texts[prefix + CertificateKey] = part.Certificate;
-            texts[prefix + PrivateKey] = part.Key;
-        }
-
-        V1Secret secret = Secret(layout, layout.AuthoritySecret, texts);
-        secret.SetAnnotation(Names.RotateAuthority, asked);
-        return secret;
-    }
-
-    private static V1Secret Secret(ClusterLayout layout, string name, Dictionary<string, string> texts) => new()
-    {
-        Metadata = layout.OwnedMetadata(name),
-        Type = "Opaque",
-        Data = texts.ToDictionary(text => text.Key, text => Encoding.UTF8.GetBytes(text.Value)),
-    };
-
-    private sealed record Checked(
-        string Asked, DateTimeOffset At, ClusterCertificates Certificates, bool IsSteady, string Bundle);
+    /// <summary>The cached result of checking one cluster's Secrets. It is valid only while the cluster's generation,
+    /// rotation annotation and TLS state are the same as in <c>Request</c>.</summary>
+    private sealed record CachedCheck(
+        string Request, DateTimeOffset At, ClusterCertificates Certificates, bool IsSteady, string Bundle);
 
     private static string Serial() => Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(4));
 }

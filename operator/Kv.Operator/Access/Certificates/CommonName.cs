@@ -2,11 +2,12 @@ using Kv.Operator.Clusters.Configuration;
 
 namespace Kv.Operator.Access.Certificates;
 
-/// <summary>The common name of a certificate. It is also the holder's etcd user, so it must not change once issued.
-/// </summary>
-/// <param name="Usual">The default name. It contains a space, so it cannot collide with a user in the spec.</param>
-/// <param name="AsHostName">The name for an issuer that refuses the usual one. Vault's roles accept only host names by
-/// default.</param>
+/// <summary>The common name of a certificate, in two forms. etcd takes the common name as the user name of the
+/// certificate's holder, so the name must not change once it has been issued.</summary>
+/// <param name="Usual">The name that is used by default. For the cluster's own certificates it contains a space, so
+/// that it cannot collide with a user in the spec.</param>
+/// <param name="AsHostName">The name to use if an issuer refuses the usual name. For example, Vault's roles accept only
+/// host names by default.</param>
 internal sealed record CommonName(string Usual, string AsHostName)
 {
     public static CommonName OfPeers(ClusterLayout layout) => Of(layout, "peer");

@@ -17,19 +17,23 @@ public interface ICertificateManager
 /// <summary>The state of a cluster's certificates.</summary>
 /// <param name="Trust">The operator's TLS credentials for calling members; null without client TLS or until they are
 /// issued.</param>
-/// <param name="EndsAt">The earliest expiry time; null without certificates.</param>
+/// <param name="EndsAt">The time at which the first of the cluster's certificates expires; null without
+/// certificates.</param>
 public sealed record ClusterCertificates(TlsCredentials? Trust, DateTimeOffset? EndsAt)
 {
     public static ClusterCertificates None { get; } = new(null, null);
 
-    /// <summary>The step of a CA rotation; empty if there is none, null if that is not known.</summary>
+    /// <summary>A sentence for the status that describes the present step of a CA rotation. It is empty if no rotation
+    /// is in progress, and null if the CA's state was not read.</summary>
     public string? Rotation { get; init; }
 
-    /// <summary>For each port whose issuer changes: when its bridge was last changed.</summary>
+    /// <summary>For each port whose issuer is changing, the time at which its bridge Secret was last written. The
+    /// bridge is the temporary Secret that members mount during that change.</summary>
     public IReadOnlyDictionary<TlsPort, DateTimeOffset> BridgedAt { get; init; } =
         new Dictionary<TlsPort, DateTimeOffset>();
 
-    /// <summary>Null unless the CA recently replaced a lost one.</summary>
+    /// <summary>The report that the CA's Secret was recently lost and a new CA created; null if that has not
+    /// happened.</summary>
     public Assessment? Loss { get; init; }
 }
 

@@ -11,14 +11,16 @@ public sealed record IssuedCertificate(string Certificate, string Key)
     private const string ServerAuth = "1.3.6.1.5.5.7.3.1";
     private const string ClientAuth = "1.3.6.1.5.5.7.3.2";
 
-    /// <summary>Allows for clock skew.</summary>
+    /// <summary>A new certificate is valid from this long before it is issued, so that a machine whose clock is behind
+    /// accepts it.</summary>
     private static readonly TimeSpan Backdating = TimeSpan.FromMinutes(5);
 
     public DateTimeOffset NotBefore => Read(certificate => certificate.NotBefore);
 
     public DateTimeOffset NotAfter => Read(certificate => certificate.NotAfter);
 
-    /// <summary>False for a CA whose key was lost; see <see cref="AuthorityLoss"/>.</summary>
+    /// <summary>Whether the private key is present. It is missing for a CA whose Secret was deleted; see
+    /// <see cref="AuthorityLoss"/>.</summary>
     public bool CanSign => Key.Length > 0;
 
     /// <summary>Whether the certificate and key are valid PEM and match each other.</summary>
@@ -81,8 +83,8 @@ public sealed record IssuedCertificate(string Certificate, string Key)
         using var own = X509Certificate2.CreateFromPem(Certificate);
         using var issuer = X509Certificate2.CreateFromPem(authority.Certificate);
         var options = new VerifyOptions(CertificateUse.Serving) { IgnoresDates = true };
-        ChainVerdict verdict = new TrustAnchors([issuer]).Verify(new PresentedChain([own], installed: []), options);
-        return verdict.Fault is null &&
+        ChainVerdict result = new TrustAnchors([issuer]).Verify(new PresentedChain([own], installed: []), options);
+        return result.Fault is null &&
             names.All(name => own.MatchesHostname(name.Replace("*", "any", StringComparison.Ordinal)));
     }
 

@@ -10,16 +10,20 @@ namespace Kv.Operator.Access.Certificates;
 /// configuration, and must not be used to authenticate a token.</summary>
 internal static class JwtCheck
 {
-    /// <returns>The signing method; null if the token is not a JWT.</returns>
+    /// <returns>The signing method that the token's header names, such as RS256; null if the token is not a
+    /// JWT.</returns>
     public static string? MethodOf(string token)
     {
         try
         {
-            return token.Split('.') is [var header, _, _] &&
-                JsonNode.Parse(Base64Url.DecodeFromChars(header)) is JsonObject fields &&
-                fields["alg"]?.ToString() is { Length: 5 } method
-                ? method
-                : null;
+            if (token.Split('.') is not [var header, _, _])
+                return null;
+            if (JsonNode.Parse(Base64Url.DecodeFromChars(header)) is not JsonObject fields)
+                return null;
+
+            // The name of every signing method that etcd supports has five characters, such as RS256 or EdDSA.
+            string? method = fields["alg"]?.ToString();
+            return method is { Length: 5 } ? method : null;
         }
         catch (Exception exception) when (exception is FormatException or JsonException)
         {
@@ -27,13 +31,14 @@ internal static class JwtCheck
         }
     }
 
-    /// <returns>Also true for EdDSA, which .NET cannot verify.</returns>
+    /// <returns>True if the token's signature was made with the key. Also true for any EdDSA token, because .NET cannot
+    /// verify that method.</returns>
     public static bool MayHaveSigned(byte[] key, string token)
     {
         string method = MethodOf(token) ?? "     ";
         var hash = new HashAlgorithmName($"SHA{method[2..]}");
         int dot = token.LastIndexOf('.');
-        byte[] text = Encoding.ASCII.GetBytes(token[..Math.Max(0, dot)]);
+        byte[] signedPart = Encoding.ASCII.GetBytes(token[..Math.Max(0, dot)]);
         using AsymmetricAlgorithm pair = method[0] == 'E' ? ECDsa.Create() : RSA.Create();
         try
         {
@@ -42,10 +47,10 @@ internal static class JwtCheck
                 pair.ImportFromPem(Encoding.UTF8.GetString(key));
             return method[..2] switch
             {
-                "RS" => ((RSA)pair).VerifyData(text, signature, hash, RSASignaturePadding.Pkcs1),
-                "PS" => ((RSA)pair).VerifyData(text, signature, hash, RSASignaturePadding.Pss),
-                "ES" => ((ECDsa)pair).VerifyData(text, signature, hash),
-                "HS" => CryptographicOperations.HmacData(hash, key, text).SequenceEqual(signature),
+                "RS" => ((RSA)pair).VerifyData(signedPart, signature, hash, RSASignaturePadding.Pkcs1),
+                "PS" => ((RSA)pair).VerifyData(signedPart, signature, hash, RSASignaturePadding.Pss),
+                "ES" => ((ECDsa)pair).VerifyData(signedPart, signature, hash),
+                "HS" => CryptographicOperations.HmacData(hash, key, signedPart).SequenceEqual(signature),
                 _ => method == "EdDSA",
             };
         }

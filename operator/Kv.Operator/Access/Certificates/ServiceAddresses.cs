@@ -5,8 +5,9 @@ using Kv.Operator.Clusters.Configuration;
 
 namespace Kv.Operator.Access.Certificates;
 
-/// <summary>The addresses at which clients reach a cluster: a forwarded port, and those of its Service. Only the
-/// operator's own CA adds them to certificates, because another issuer's policy may forbid them.</summary>
+/// <summary>The addresses at which clients reach a cluster: the loopback addresses, for a forwarded port, and the
+/// addresses of the cluster's Service. They are added to the server certificate only if the operator's own CA issues
+/// it, because another issuer's policy may forbid them.</summary>
 /// <param name="AreFinal">False while the Service or its load balancer has yet to get an address.</param>
 internal sealed record ServiceAddresses(IReadOnlyList<string> All, bool AreFinal)
 {

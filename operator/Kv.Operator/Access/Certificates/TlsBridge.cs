@@ -10,9 +10,10 @@ using Kv.Operator.Clusters.Model;
 
 namespace Kv.Operator.Access.Certificates;
 
-/// <summary>Maintains the Secret that members mount while their issuer changes. An issuer's Secret has only that
-/// issuer's CA, but members that restart one at a time must trust both CAs. See <see cref="IssuerStep"/> for the steps,
-/// and <see cref="Clusters.Planning.Rules.TlsRules"/> for the whole procedure.</summary>
+/// <summary>Maintains the bridge, which is the temporary Secret that members mount while the issuer of their
+/// certificates changes. An issuer's own Secret has only that issuer's CA, but members that restart one at a time must
+/// trust both CAs. See <see cref="IssuerStep"/> for the steps, and <see cref="Clusters.Planning.Rules.TlsRules"/> for
+/// the whole procedure.</summary>
 internal sealed class TlsBridge(IKubernetesClient client, TimeProvider clock)
 {
     private const string Authorities = "ca.crt";
@@ -23,18 +24,24 @@ internal sealed class TlsBridge(IKubernetesClient client, TimeProvider clock)
             ? time
             : default;
 
-    /// <param name="issued">The Secret of the issuer in force; null to only read the bridge.</param>
-    /// <returns>Null if the issuer does not change.</returns>
-    /// <exception cref="CertificatePendingException">The Secret is still the former issuer's.</exception>
+    /// <summary>Creates or updates a port's bridge Secret for the present step of a change of issuer.</summary>
+    /// <param name="issued">The Secret of the issuer that applies in the present step. If this is null, the bridge is
+    /// only read.</param>
+    /// <returns>The bridge Secret. Null if the port's issuer is not changing, or if the bridge is only read and does
+    /// not exist.</returns>
+    /// <exception cref="CertificatePendingException">cert-manager has not yet written the Secret with the new
+    /// issuer.</exception>
     public async Task<V1Secret?> KeepAsync(
         ClusterLayout layout, TlsPort port, V1Secret? issued, CancellationToken cancellationToken)
     {
         TlsState state = layout.TlsState.Of(port);
-        if (state.Step == IssuerStep.None && !(state.UsesTls && TlsInForce.HasNewIssuer(layout.Cluster, port)))
+        bool isChanging =
+            state.Step != IssuerStep.None || (state.UsesTls && TlsInForce.HasNewIssuer(layout.Cluster, port));
+        if (!isChanging)
             return null;
         string name = layout.BridgeSecretOf(port);
         V1Secret? before = await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken);
-        CertificateManager.RefuseForeign(before, layout);
+        TlsSecrets.RefuseForeign(before, layout);
         if (issued is null)
             return before;
         if (state.Step == IssuerStep.Trusting)
@@ -53,10 +60,11 @@ internal sealed class TlsBridge(IKubernetesClient client, TimeProvider clock)
             : await client.PatchAsync(before, after, cancellationToken);
     }
 
-    /// <summary>Finds what replaces the former Secret if that was deleted before the change has finished with it: the
-    /// bridge, or else the Secret that the spec names now. The latter may have another CA, with which no member could
-    /// join. So it is used only once a member is down for lack of the former Secret.</summary>
-    /// <returns>Null if the issuer does not change, or if there is no such Secret.</returns>
+    /// <summary>Finds a stand-in for the former issuer's Secret, if that Secret was deleted while a change of issuer
+    /// still needs it. The first choice is the bridge Secret, and the second is the Secret that the spec names now. The
+    /// second may have another CA, with which a restarted member could not join the others. So it is used only once a
+    /// member is already down for lack of the former Secret.</summary>
+    /// <returns>Null if no change of issuer needs the former Secret, or if no stand-in can be used.</returns>
     public async Task<V1Secret?> FindStandInAsync(
         ClusterLayout layout, TlsPort port, string former, CancellationToken token)
     {
@@ -74,26 +82,33 @@ internal sealed class TlsBridge(IKubernetesClient client, TimeProvider clock)
         return name is null ? null : await client.GetAsync<V1Secret>(name, layout.Namespace, token);
     }
 
-    // Certificates are prepared before a pass reads the pods, so this relies on what the last pass has seen.
+    /// <summary>Whether a member's pod cannot start because the named Secret is missing. The answer comes from the
+    /// problems that the last pass wrote to the status, because certificates are prepared before a pass reads the
+    /// pods.</summary>
     private static bool IsAwaited(ClusterLayout layout, string secret) =>
         (layout.Cluster.Status?.Problems ?? []).Any(problem => problem.Reason == $"Pod{PodProblem.NotStarting}" &&
             problem.Message.Contains($"\"{secret}\" not found", StringComparison.Ordinal));
 
+    /// <summary>Returns the bridge's data for a step. The bridge starts as a copy of the old issuer's Secret. It then
+    /// gains the new issuer's CA, and only after that the new certificate and key.</summary>
     private static Dictionary<string, byte[]> DataOf(IssuerStep step, V1Secret issued, V1Secret? before)
     {
         V1Secret start = step <= IssuerStep.Copying ? issued : before ?? issued;
         V1Secret leaf = step == IssuerStep.Trusting ? start : issued;
-        (string known, string added) = (start.Text(Authorities), issued.Text(Authorities));
+        string trusted = start.Text(Authorities);
+        string added = issued.Text(Authorities);
+        string bundle = trusted.Contains(added, StringComparison.Ordinal) ? trusted : $"{trusted.TrimEnd()}\n{added}";
         return new()
         {
-            [Authorities] = Encoding.UTF8.GetBytes(
-                known.Contains(added, StringComparison.Ordinal) ? known : $"{known.TrimEnd()}\n{added}"),
+            [Authorities] = Encoding.UTF8.GetBytes(bundle),
             ["tls.crt"] = leaf.Data!["tls.crt"],
             ["tls.key"] = leaf.Data["tls.key"],
         };
     }
 
-    // cert-manager overwrites the Secret of the former issuer, and records its own issuer there.
+    /// <summary>Throws if cert-manager is the new issuer, but has not written the Secret yet. The Secret's existence
+    /// proves nothing, because cert-manager overwrites the former issuer's Secret. So the issuer that cert-manager
+    /// records in an annotation is checked.</summary>
     private static void RequireNewIssuer(ClusterLayout layout, TlsPort port, V1Secret issued)
     {
         (CertificateIssuer kind, IssuerReference? wanted) = port == TlsPort.Client

@@ -38,8 +38,8 @@ internal static class GeneratedLogins
         if (!AreUsed(layout))
             return;
 
-        // If certificates identify users, kv-operator and kv-snapshot may already exist as etcd users without a
-        // password, and such users can never get one.
+        // If client certificates identify users, the password logins get other names. kv-operator and kv-snapshot may
+        // then already exist as etcd users without a password, and such users can never get a password.
         string suffix = layout.Tls?.Client is { RequireClientCertificate: true } ? "-login" : "";
         try
         {
@@ -48,12 +48,14 @@ internal static class GeneratedLogins
         }
         catch (KubernetesException exception) when (exception.IsForbidden)
         {
-            // A quota must not block a cluster that needs no login. If it needs one, the status names the Secret.
+            // The refusal is ignored, because a quota on Secrets must not block a cluster that needs no login. If the
+            // cluster does need a login, its status names the missing Secret.
         }
     }
 
-    /// <returns>The Secret, which may have existed before.</returns>
-    /// <exception cref="BlockedException">A KvUser's Secret has the name.</exception>
+    /// <summary>Creates a Secret with the user's name and a new random password, unless the Secret exists.</summary>
+    /// <returns>The new Secret, or the existing Secret unchanged.</returns>
+    /// <exception cref="BlockedException">A Secret with this name exists and belongs to a KvUser.</exception>
     public static async Task<V1Secret> CreateAsync(
         IKubernetesClient client, ClusterLayout layout, string name, string user, CancellationToken cancellationToken)
     {

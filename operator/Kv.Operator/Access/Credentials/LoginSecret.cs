@@ -4,7 +4,8 @@ using Kv.Operator.Clusters.Configuration;
 
 namespace Kv.Operator.Access.Credentials;
 
-/// <summary>Where a user name and a password are kept.</summary>
+/// <summary>Names the Secret that holds an etcd login, and the keys of the user name and the password in that
+/// Secret.</summary>
 internal sealed record LoginSecret(string Name)
 {
     private const int KeysShownMax = 10;
@@ -18,12 +19,13 @@ internal sealed record LoginSecret(string Name)
 
     public bool IsGenerated { get; private init; }
 
-    /// <summary>Null if the operator uses no password.</summary>
+    /// <summary>Returns the Secret with the operator's own login; null if the operator uses no password.</summary>
     public static LoginSecret? OfOperator(ClusterLayout layout) => layout.Spec.Auth is { SecretName: { } name } auth
         ? Named(name, auth) with { User = auth.Username }
         : Generated(layout, GeneratedLogins.OperatorSecret(layout));
 
-    /// <summary>Null if snapshot Jobs and the archiver use no password.</summary>
+    /// <summary>Returns the Secret with the login of snapshot Jobs and the archiver; null if they use no
+    /// password.</summary>
     public static LoginSecret? OfJobs(ClusterLayout layout) => layout.Spec.Auth switch
     {
         { SnapshotSecretName: { } name } auth => Named(name, auth),
@@ -31,10 +33,13 @@ internal sealed record LoginSecret(string Name)
         _ => Generated(layout, GeneratedLogins.SnapshotSecret(layout)),
     };
 
-    /// <returns>Null if the Secret is missing or incomplete.</returns>
+    /// <returns>The user name and the password; null if the Secret is missing or incomplete, or belongs to a
+    /// KvUser.</returns>
     public (string User, string Password)? Read(V1Secret? secret) =>
         ProblemOf(secret) is null ? (User ?? Text(secret!, UserKey), Text(secret!, PasswordKey)) : null;
 
+    /// <summary>Returns a message that says why no login can be read from the Secret; null if the Secret is
+    /// usable.</summary>
     public string? ProblemOf(V1Secret? secret)
     {
         string[] keys = User is null ? [UserKey, PasswordKey] : [PasswordKey];
@@ -49,11 +54,13 @@ internal sealed record LoginSecret(string Name)
             return null;
         if (unusable.All(found.Contains))
             return $"The Secret {Name} has an empty {string.Join(" and ", unusable)}.";
-        string has = found.Length == 0 ? "no keys" : string.Join(", ", found.Take(KeysShownMax));
+        string foundKeys = found.Length == 0 ? "no keys" : string.Join(", ", found.Take(KeysShownMax));
         string more = found.Length > KeysShownMax ? " and more" : "";
-        return $"The Secret {Name} must have {wanted}, but has {has}{more}.";
+        return $"The Secret {Name} must have {wanted}, but has {foundKeys}{more}.";
     }
 
+    /// <summary>Returns two environment variables with the given names, which pass the user name and the password to a
+    /// container.</summary>
     public V1EnvVar[] Variables(string ofUser, string ofPassword, bool isOptional)
     {
         return
@@ -81,6 +88,6 @@ internal sealed record LoginSecret(string Name)
     private static LoginSecret? Generated(ClusterLayout layout, string name) =>
         GeneratedLogins.AreUsed(layout) ? new LoginSecret(name) { IsGenerated = true } : null;
 
-    // A Secret made from a file usually ends with a line break.
+    // Trailing line breaks are removed, because a Secret that was made from a file usually ends with a line break.
     private static string Text(V1Secret secret, string key) => secret.Text(key).TrimEnd('\r', '\n');
 }

@@ -9,7 +9,7 @@ namespace Kv.Operator.Access.Credentials;
 /// to a KvUser of another cluster.</summary>
 internal static class UserSecretGuard
 {
-    /// <returns>Null unless the Secret is a KvUser's.</returns>
+    /// <returns>A message that describes the collision if the Secret belongs to a KvUser; otherwise null.</returns>
     public static string? ProblemOf(V1Secret? secret) => secret?.GetAnnotation(Names.User) is { } user
         ? $"The Secret {secret.Name()} belongs to the KvUser {user}, but the cluster needs that name. " +
             "Delete the KvUser, and create it with another spec.secret.name."

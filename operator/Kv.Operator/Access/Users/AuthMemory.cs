@@ -11,31 +11,40 @@ internal sealed class AuthMemory
 {
     private readonly ConcurrentDictionary<string, CheckedUser> _users = new();
 
-    /// <summary>The auth state at which the cached results are valid.</summary>
+    /// <summary>The state for which the cached results are valid: the cluster's ID together with its client TLS state,
+    /// etcd's auth revision, and whether authentication is on.</summary>
     public (string? Cluster, ulong Revision, bool IsEnabled) State { get; set; }
 
-    /// <summary>Since when all Secrets have been read; null if the last pass has left work.</summary>
+    /// <summary>The time of the oldest check of a KvUser, so every KvUser's Secret has been read since then. Null if
+    /// the last pass has left work undone, or has found a problem.</summary>
     public DateTimeOffset? CheckedSince { get; set; }
 
-    /// <summary>What the operator connected with in that pass. The users' Secrets get its CA bundle, and the store
-    /// gets its password.</summary>
+    /// <summary>The TLS credentials and the login with which the operator connected in the last complete pass. If they
+    /// change, another full pass is needed, because the KvUsers' Secrets contain that CA bundle, and etcd must have
+    /// that password.</summary>
     public (TlsCredentials? Trust, MemberLogin? Login) CheckedWith { get; set; }
 
+    /// <summary>The operator's own users, as they were last set up in etcd; null if they have not been set
+    /// up.</summary>
     public OwnUsers? Own { get; set; }
 
-    /// <summary>The etcd user names that KvUsers asked for at the last complete removal of orphaned users; null if a
-    /// removal is due.</summary>
+    /// <summary>The etcd user names that KvUsers asked for when the operator last finished deleting the users that no
+    /// KvUser asks for. Null if that cleanup has yet to be completed.</summary>
     public HashSet<string>? Swept { get; set; }
 
     public CheckedUser? Of(V1KvUser user) => _users.GetValueOrDefault(user.Uid());
 
     public void Note(V1KvUser user, CheckedUser check) => _users[user.Uid()] = check;
 
-    /// <summary>A pass checks only some of the unchanged users.</summary>
-    /// <returns>Null if a user has a problem, which may end without any event.</returns>
-    public DateTimeOffset? OldestCheck(DateTimeOffset now) => _users.Values.All(check => check.Password is not null)
-        ? _users.Values.Select(check => check.At).Append(now).Min()
-        : null;
+    /// <summary>Returns the time of the least recent check of any KvUser, or <paramref name="now"/> if there are no
+    /// KvUsers. The times differ because each pass checks only some of the unchanged users.</summary>
+    /// <returns>Null if a KvUser has a problem. Passes must then keep checking, because the problem may end without any
+    /// event.</returns>
+    public DateTimeOffset? OldestCheck(DateTimeOffset now)
+    {
+        bool hasProblem = _users.Values.Any(check => check.Password is null);
+        return hasProblem ? null : _users.Values.Select(check => check.At).Append(now).Min();
+    }
 
     public void KeepOnly(IEnumerable<string> uids)
     {
@@ -44,6 +53,8 @@ internal sealed class AuthMemory
     }
 }
 
+/// <summary>The result of the operator's last check of one KvUser.</summary>
 /// <param name="Input">A fingerprint of the check's inputs, other than etcd's state and the Secret.</param>
-/// <param name="Password">Empty for a user without one; null if the user is not ready.</param>
+/// <param name="Password">The password that the etcd user has. It is empty if the user has no password, and null if the
+/// user is not ready.</param>
 internal sealed record CheckedUser(string Input, string? Password, DateTimeOffset At);

@@ -41,7 +41,7 @@ public sealed class AuthReconciler(
     public void Forget(V1KvCluster cluster) => _memories.TryRemove(cluster.Uid(), out _);
 
     /// <param name="users">The cluster's KvUsers, without those that are being deleted.</param>
-    /// <returns>The requeue delay.</returns>
+    /// <returns>The delay after which the cluster's users should be reconciled again.</returns>
     public async Task<TimeSpan> ReconcileAsync(
         V1KvCluster cluster, IReadOnlyList<V1KvUser> users, CancellationToken cancellationToken)
     {
@@ -49,7 +49,8 @@ public sealed class AuthReconciler(
         KvAuthStatus status = KubernetesJson.Clone(cluster.Status.Auth ?? new KvAuthStatus());
         if (cluster.Spec.Paused == true || layout.IsAsleep)
         {
-            Forget(cluster); // KvUsers may change meanwhile.
+            // The cached checks are dropped, because KvUsers may change while the cluster is paused or hibernated.
+            Forget(cluster);
             string state = layout.IsAsleep ? "hibernated" : "paused";
             await ReportWaitAsync(users, $"The cluster {layout.Name} is {state}.", cancellationToken);
             return Heartbeat;
@@ -59,12 +60,14 @@ public sealed class AuthReconciler(
         // status shows that there may still be users to clean up.
         if (cluster.Status.Auth is null || (layout.IsAuthManaged && status.Managed is null))
         {
-            (status.Managed, status.Users) = (layout.IsAuthManaged ? true : null, users.Count);
+            status.Managed = layout.IsAuthManaged ? true : null;
+            status.Users = users.Count;
             await SaveAsync(cluster, status, cancellationToken);
             return WhileWorking;
         }
 
-        // After the operator's start, the cluster's own controller must find a member first.
+        // Right after the operator's start, a routine pass for a settled cluster waits until the cluster's own
+        // controller has looked at the cluster, because that controller finds the member to call.
         if (RoutineWork.IsCurrent && cluster.IsSettled() && !clusters.HasLookedAt(cluster))
             return defaults.Pace.BetweenPolls(WhileStarting);
         if (RoutineWork.IsCurrent && await IsUnchangedAsync(layout, cancellationToken))
@@ -81,7 +84,8 @@ public sealed class AuthReconciler(
             or KubernetesException { IsRefusal: true })
         {
             status.Message = exception.Message;
-            if (exception is not UserProblemException { Reason: UserStatus.Pending } || layout.IsStandby)
+            bool isPending = exception is UserProblemException { Reason: UserStatus.Pending };
+            if (!isPending || layout.IsStandby)
                 pause = Heartbeat / 2;
             await ReportWaitAsync(users, exception.Message, cancellationToken);
         }
@@ -90,8 +94,9 @@ public sealed class AuthReconciler(
         return pause;
     }
 
-    /// <summary>Whether the last pass has finished all work, its Secrets need not be read again yet, and no client has
-    /// changed users or roles since. A change of the spec or of a KvUser causes a pass that is not routine.</summary>
+    /// <summary>Whether a routine pass can be skipped: the last pass has finished all work, the KvUsers' Secrets need
+    /// not be read again yet, and no client has changed users or roles since. The spec and the KvUsers are not compared
+    /// here, because a change to them causes a pass that is not routine.</summary>
     private async Task<bool> IsUnchangedAsync(ClusterLayout layout, CancellationToken cancellationToken)
     {
         if (_memories.GetValueOrDefault(layout.Uid) is not { } memory || IsRereadDue(layout, memory))
@@ -107,7 +112,8 @@ public sealed class AuthReconciler(
         }
         catch (MemberCallException)
         {
-            return false; // A full pass reports it.
+            // The full pass that follows runs into the same failure, and reports it.
+            return false;
         }
     }
 
@@ -118,21 +124,29 @@ public sealed class AuthReconciler(
         ClusterLayout layout, AuthStatusResponse auth) =>
         ($"{layout.Cluster.Status.ClusterId} {layout.TlsState.Client}", auth.AuthRevision, auth.Enabled);
 
+    /// <summary>Runs a full pass: sets up the operator's own users, then the KvUsers, and finally turns authentication
+    /// on or off if the spec asks for that. Returns the delay until the next pass.</summary>
     private async Task<TimeSpan> ApplyAsync(
         ClusterLayout layout, IReadOnlyList<V1KvUser> users, KvAuthStatus status, CancellationToken cancellationToken)
     {
         await GeneratedLogins.CreateAsync(client, layout, cancellationToken);
         if (layout.IsStandby)
             return await PrepareStandbyAsync(layout, users, status, cancellationToken);
+
+        // The seal of a promotion refuses changes to users. The next attempt comes soon, because clients need their
+        // passwords as soon as the seal is lifted.
         if (clusters.ViewOf(layout.Cluster) is { } view && PromotionRules.HasPromotionSeal(view))
-            return WhileWaiting; // Clients need their passwords as soon as the seal is lifted.
+            return WhileWaiting;
+
         MemberEndpoint member = clusters.VoterOf(layout.Cluster) ?? throw new UserProblemException(
             UserStatus.Pending, $"No member of the cluster {layout.Name} serves the operator yet.");
         OwnUsers? own = layout.IsAuthManaged
             ? await OwnUsers.ReadAsync(client, layout, member.Login, cancellationToken)
             : null;
+
+        // The cluster's own controller has yet to read the new Secret with the operator's login.
         if (own is not null && member.Login is null)
-            return WhileWaiting; // until the other controller has read the new Secret
+            return WhileWaiting;
 
         UserIssuer issuer = await IssuerOfAsync(layout, member.Trust?.Authorities, users, cancellationToken);
         var store = new AuthStoreClient(calls, member, cancellationToken);
@@ -140,7 +154,9 @@ public sealed class AuthReconciler(
         (string? Cluster, ulong Revision, bool IsEnabled) state = StateOf(layout, before);
         AuthMemory memory = _memories.AddOrUpdate(
             layout.Uid, _ => new AuthMemory(), (_, known) => known.State == state ? known : new AuthMemory());
-        memory.State = default; // so that a pass that fails is followed by a full one
+
+        // The cached state is invalid until this pass succeeds, so that a failed pass is followed by a full pass.
+        memory.State = default;
         if (own is not null && own != memory.Own)
             await own.KeepAsync(client, layout, store, before.Enabled, cancellationToken);
         memory.Own = own;
@@ -156,7 +172,8 @@ public sealed class AuthReconciler(
         if (!isDone)
             return WhileWorking;
 
-        (status.Users, status.Enabled) = (users.Count, before.Enabled);
+        status.Users = users.Count;
+        status.Enabled = before.Enabled;
         status.Authority = users.Count > 0 ? issuer.Authority?.Fingerprint() : null;
         if (layout.Spec.Auth?.Enabled is not { } isOn || isOn == before.Enabled)
         {
@@ -166,12 +183,15 @@ public sealed class AuthReconciler(
         }
 
         await store.SwitchAsync(isOn);
-        (status.Enabled, memory.State) = (isOn, (state.Cluster, before.AuthRevision + store.Changes, isOn));
+        status.Enabled = isOn;
+        memory.State = (state.Cluster, before.AuthRevision + store.Changes, isOn);
         events.Publish(
             layout.Cluster, isWarning: false, "SwitchAuthentication", $"Authentication is {(isOn ? "on" : "off")}.");
         return Heartbeat;
     }
 
+    /// <summary>Writes only the Secrets and statuses of a standby's KvUsers, because a standby has no member in which
+    /// users could be created. Returns the delay until the next pass.</summary>
     private async Task<TimeSpan> PrepareStandbyAsync(
         ClusterLayout layout, IReadOnlyList<V1KvUser> users, KvAuthStatus status, CancellationToken cancellationToken)
     {
@@ -198,11 +218,15 @@ public sealed class AuthReconciler(
         return WhileStarting;
     }
 
-    /// <param name="trusted">The CAs by which the operator recognizes the members.</param>
+    /// <summary>Returns the CA that signs the KvUsers' certificates, if the operator is the issuer, and the CA bundle
+    /// for their Secrets.</summary>
+    /// <param name="trusted">The CA bundle with which the operator verifies the members' certificates; null without
+    /// TLS.</param>
     private async Task<UserIssuer> IssuerOfAsync(
         ClusterLayout layout, string? trusted, IReadOnlyList<V1KvUser> users, CancellationToken cancellationToken)
     {
-        // Clients without certificates must trust both CAs before the members present a new certificate.
+        // During a change of issuer, clients that need no certificate get the operator's own bundle, which has both
+        // CAs. They must trust both before the members present a certificate of the new issuer.
         if (layout.TlsState.Client.MountsBridge && layout.Tls?.Client is { RequireClientCertificate: false })
             return new UserIssuer(null, trusted);
         if (users.Count > 0 && layout.TlsState.Client.Step == IssuerStep.Trusting)
@@ -212,10 +236,12 @@ public sealed class AuthReconciler(
         V1Secret? secret = await client.GetAsync<V1Secret>(layout.AuthoritySecret, layout.Namespace, cancellationToken);
         if (secret?.GetAnnotation(Names.ClusterUid) != layout.Uid)
             throw new UserProblemException(UserStatus.Pending, $"The cluster {layout.Name} has no CA at present.");
-        AuthorityState authority = CertificateManager.Read(secret);
+        AuthorityState authority = AuthoritySecretFormat.Read(secret);
         return new UserIssuer(authority, authority.Bundle());
     }
 
+    /// <summary>Returns the etcd user names that no KvUser may take, because the operator, its Jobs or the cluster's
+    /// certificates use them.</summary>
     private static HashSet<string> ReservedIn(ClusterLayout layout, OwnUsers? own, MemberLogin? login) =>
     [
         OwnUsers.Root, "kv-operator", "kv-snapshot", "kv-operator-login", "kv-snapshot-login",
@@ -224,12 +250,19 @@ public sealed class AuthReconciler(
         .. new[] { login?.User, own?.Jobs.User }.OfType<string>(),
     ];
 
-    /// <summary>Users that are ready stay so, because their credentials work as before.</summary>
+    /// <summary>Sets the status of KvUsers to Pending, with the reason why they must wait. A KvUser that is ready and
+    /// unchanged keeps its status, because its credentials work as before.</summary>
     private async Task ReportWaitAsync(IReadOnlyList<V1KvUser> users, string why, CancellationToken cancellationToken)
     {
         const int ReportedMax = 50;
-        foreach (V1KvUser user in users.Where(each => each.Status.ObservedGeneration != each.Generation() ||
-            (each.Status.Phase == UserStatus.Pending && each.Status.Message != why)).Take(ReportedMax))
+        bool NeedsReport(V1KvUser candidate)
+        {
+            bool hasNewSpec = candidate.Status.ObservedGeneration != candidate.Generation();
+            bool hasOldReason = candidate.Status.Phase == UserStatus.Pending && candidate.Status.Message != why;
+            return hasNewSpec || hasOldReason;
+        }
+
+        foreach (V1KvUser user in users.Where(NeedsReport).Take(ReportedMax))
         {
             await UserSecret.EmptyCopyAsync(client, user, cancellationToken);
             await _statuses.WriteAsync(user, UserStatus.Pending, why, add: null, cancellationToken);

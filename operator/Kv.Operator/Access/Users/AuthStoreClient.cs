@@ -12,16 +12,19 @@ namespace Kv.Operator.Access.Users;
 /// <see cref="MemberCallException"/>. Thread-safe.</summary>
 internal sealed class AuthStoreClient(IMemberCalls calls, MemberEndpoint member, CancellationToken cancellation)
 {
-    /// <summary>A generated password has 192 random bits, so a slow hash would add nothing.</summary>
+    /// <summary>The bcrypt cost for generated passwords, which is the lowest possible. A generated password has 192
+    /// random bits, so a slow hash would add no protection.</summary>
     private const int LowestCost = 4;
 
     private long _changes;
 
-    /// <summary>How far this client has raised the auth revision.</summary>
+    /// <summary>The number of changes that this client has made, each of which has raised etcd's auth revision by
+    /// one.</summary>
     public ulong Changes => (ulong)Interlocked.Read(ref _changes);
 
-    /// <summary>False with a JWT, because each change would make it stale for the other calls in flight. It is known
-    /// after the first call.</summary>
+    /// <summary>Whether several changes may be sent at once. They may not if the operator's token is a JWT, because
+    /// each change would invalidate that token for the other calls in flight. The kind of token is known only after the
+    /// first call.</summary>
     public bool AllowsParallelCalls => member.Login is not { HasJwt: true };
 
     public Task<AuthStatusResponse> StatusAsync() =>
@@ -39,7 +42,8 @@ internal sealed class AuthStoreClient(IMemberCalls calls, MemberEndpoint member,
     public async Task<IList<Permission>> PermissionsOfAsync(string role) =>
         (await AskAsync($"read the role {role}", (auth, call) => auth.RoleGetAsync(new() { Role = role }, call))).Perm;
 
-    /// <summary>Works only while authentication is on.</summary>
+    /// <summary>Tests whether a user has the given password, by logging in as that user. This works only while
+    /// authentication is on.</summary>
     public Task<bool> HasPasswordAsync(string user, string password) => calls.CallAsync(
         member,
         $"check the password of {user}",
@@ -58,7 +62,7 @@ internal sealed class AuthStoreClient(IMemberCalls calls, MemberEndpoint member,
         },
         cancellation);
 
-    /// <param name="password">Null for a user that logs in only with a certificate.</param>
+    /// <param name="password">The user's password; null for a user that logs in only with a certificate.</param>
     public Task AddUserAsync(string user, string? password)
     {
         var request = new AuthUserAddRequest
@@ -112,7 +116,9 @@ internal sealed class AuthStoreClient(IMemberCalls calls, MemberEndpoint member,
         ? AskAsync("turn authentication on", (auth, call) => auth.AuthEnableAsync(new(), call))
         : ChangeAsync("turn authentication off", (auth, call) => auth.AuthDisableAsync(new(), call));
 
-    // kv-node stores this hash instead of making a slow one. A member that does not take it hashes the password itself.
+    /// <summary>Returns a cheap bcrypt hash for a generated password, and an empty text for any other password. kv-node
+    /// stores this hash instead of computing a slow hash. A member that does not accept the hash computes its own from
+    /// the password.</summary>
     private static string QuickHashOf(string? password) => password is not null && GeneratedLogins.IsGenerated(password)
         ? Convert.ToBase64String(Encoding.ASCII.GetBytes(BCrypt.Net.BCrypt.HashPassword(password, LowestCost)))
         : "";

@@ -6,8 +6,9 @@ using Kv.Operator.Clusters.Configuration;
 
 namespace Kv.Operator.Access.Users;
 
-/// <summary>The etcd user and role of a KvUser. The role's name marks the user as the operator's, so the role is made
-/// first and deleted last. The mark is part of the data, and so survives a restore.</summary>
+/// <summary>Maintains the etcd user and the etcd role of a KvUser. The prefix of the role's name shows that the
+/// operator has created the user, so the role is created first and deleted last. The role is part of etcd's data, so
+/// this evidence survives a restore.</summary>
 internal static class EtcdUser
 {
     private const string RolePrefix = UserRights.RolePrefix;
@@ -16,7 +17,9 @@ internal static class EtcdUser
 
     public static string RoleOf(string name) => RolePrefix + name;
 
-    /// <summary>One KvUser for each name. If several ask for it, the first that has had it keeps it.</summary>
+    /// <summary>Returns the holder of each etcd user name, which is the one KvUser that may use the name. If several
+    /// KvUsers ask for the same name, a KvUser whose status shows that it already has the name wins, and otherwise the
+    /// oldest.</summary>
     public static IEnumerable<V1KvUser> HoldersOf(IEnumerable<V1KvUser> users) =>
         users.OrderBy(user => user.Status.Username is null).ThenBy(user => user.CreationTimestamp())
             .ThenBy(user => user.Name(), StringComparer.Ordinal).DistinctBy(NameOf);
@@ -24,7 +27,8 @@ internal static class EtcdUser
     public static UserRights RightsOf(IEnumerable<V1KvUser> users) =>
         UserRights.Of(HoldersOf(users).ToDictionary(NameOf, user => PermissionsOf(user).AsEnumerable()));
 
-    /// <param name="holder">The KvUser that has the name.</param>
+    /// <summary>Throws unless the KvUser may use the etcd user name that it asks for.</summary>
+    /// <param name="holder">The name of the KvUser that is entitled to this etcd user name.</param>
     /// <exception cref="UserProblemException">The name is reserved, or another KvUser's.</exception>
     public static void RequireFreeName(V1KvUser user, string holder, HashSet<string> reserved, ClusterLayout layout)
     {
@@ -38,13 +42,18 @@ internal static class EtcdUser
     public static UserProblemException NameTaken(string name, string how) =>
         new("UserExists", $"The etcd user {name} {how}. Choose another name.");
 
-    /// <summary>The names of the users that the operator has created.</summary>
+    /// <summary>Returns the names of the etcd users that the operator has created, which it recognizes by their
+    /// roles.</summary>
     public static IEnumerable<string> OwnedIn(IEnumerable<string> roles) =>
         roles.Where(role => role.StartsWith(RolePrefix, StringComparison.Ordinal))
             .Select(role => role[RolePrefix.Length..]);
 
-    /// <param name="password">Null for a user with a certificate.</param>
-    /// <param name="isRenewed">Whether the password is known to be new, so that a login would be refused.</param>
+    /// <summary>Creates or corrects the etcd user of a KvUser, so that the user has the password, its own role with the
+    /// spec's permissions, and no other role.</summary>
+    /// <param name="password">The password that the user must have. If this is null, a new user gets no password, and
+    /// the password of an existing user is left alone.</param>
+    /// <param name="isRenewed">Whether the password was just generated. The test login with it is then skipped, because
+    /// etcd would refuse that login.</param>
     public static async Task KeepAsync(
         AuthStoreClient store, AuthListing found, V1KvUser user, string? password, bool isRenewed = false)
     {
@@ -55,7 +64,9 @@ internal static class EtcdUser
             await store.AddRoleAsync(role);
         await KeepPermissionsAsync(store, role, hasRole ? await store.PermissionsOfAsync(role) : [], user);
 
-        bool exists = found.Users.Contains(name) && await TryKeepLoginAsync(store, found, name, password, isRenewed);
+        bool exists = found.Users.Contains(name);
+        if (exists)
+            exists = await TryKeepLoginAsync(store, found, name, password, isRenewed);
         if (!exists)
             await store.AddUserAsync(name, password);
         IList<string> roles = exists ? await store.RolesOfAsync(name) : [];
@@ -72,18 +83,26 @@ internal static class EtcdUser
         await store.DeleteRoleAsync(RoleOf(name));
     }
 
-    /// <summary>The permissions, with one entry for each range, because etcd keeps only the last.</summary>
+    /// <summary>Converts a KvUser's permissions to etcd's. Entries for the same key range are merged, because etcd
+    /// keeps only the last permission that is granted for a range.</summary>
     internal static Permission[] PermissionsOf(V1KvUser user) =>
     [
         .. (user.Spec.Permissions ?? []).GroupBy(RangeOf, each => each.Access).Select(range => new Permission
         {
             Key = range.Key.Key,
             RangeEnd = range.Key.End,
-            PermType = range.All(access => access == KeyAccess.Read) ? Permission.Types.Type.Read
-                : range.All(access => access == KeyAccess.Write) ? Permission.Types.Type.Write
-                : Permission.Types.Type.Readwrite,
+            PermType = MergedTypeOf([.. range]),
         }),
     ];
+
+    private static Permission.Types.Type MergedTypeOf(KeyAccess[] accesses)
+    {
+        if (accesses.All(access => access == KeyAccess.Read))
+            return Permission.Types.Type.Read;
+        if (accesses.All(access => access == KeyAccess.Write))
+            return Permission.Types.Type.Write;
+        return Permission.Types.Type.Readwrite;
+    }
 
     private static (ByteString Key, ByteString End) RangeOf(KeyPermission permission)
     {
@@ -93,12 +112,17 @@ internal static class EtcdUser
             return (ByteString.CopyFrom(0), ByteString.CopyFrom(0));
         var key = ByteString.CopyFromUtf8(prefix);
         byte[] end = key.ToByteArray();
-        end[^1]++; // UTF-8 has no byte 0xFF
+
+        // A prefix's range ends at the prefix with its last byte raised by one. That byte cannot overflow, because
+        // UTF-8 never contains the byte 0xFF.
+        end[^1]++;
         return (key, ByteString.CopyFrom(end));
     }
 
-    // New rights come first: if a key were refused for only a moment, its watchers would end. A grant replaces the
-    // permission for the same range, so it can take a right away too.
+    /// <summary>Changes a role's permissions to those of the KvUser. New rights are granted before old rights are taken
+    /// away, because a client's watches would end if a key were refused for even a moment. A grant replaces the
+    /// permission for the same range, and so can take a right away too. A range whose kind of access changes is
+    /// therefore first widened to both reading and writing.</summary>
     private static async Task KeepPermissionsAsync(
         AuthStoreClient store, string role, IList<Permission> present, V1KvUser user)
     {
@@ -119,8 +143,9 @@ internal static class EtcdUser
         static (ByteString, ByteString) Range(Permission permission) => (permission.Key, permission.RangeEnd);
     }
 
-    /// <returns>False if the user was deleted and must be added again. etcd cannot give a password to a user that was
-    /// created without one.</returns>
+    /// <summary>Makes an existing etcd user accept the password, or else deletes the user.</summary>
+    /// <returns>False if the user was deleted, and must be added again. That is necessary if the password cannot be
+    /// shown to work, because etcd cannot give a password to a user that was created without a password.</returns>
     private static async Task<bool> TryKeepLoginAsync(
         AuthStoreClient store, AuthListing found, string name, string? password, bool isRenewed)
     {

@@ -6,8 +6,8 @@ using Kv.Operator.Members;
 
 namespace Kv.Operator.Access.Users;
 
-/// <summary>The users that must exist before authentication is turned on: the operator's, the snapshot Jobs', and
-/// <c>root</c>, without which etcd refuses to turn it on.</summary>
+/// <summary>The etcd users that must exist before authentication is turned on: the operator's user, the user of
+/// snapshot Jobs, and <c>root</c>, without which etcd refuses to turn authentication on.</summary>
 internal sealed record OwnUsers((string User, string Password) Operator, (string User, string Password) Jobs)
 {
     public const string Root = "root";
@@ -16,22 +16,28 @@ internal sealed record OwnUsers((string User, string Password) Operator, (string
     public static async Task<OwnUsers> ReadAsync(
         IKubernetesClient client, ClusterLayout layout, MemberLogin? login, CancellationToken cancellationToken)
     {
-        // The login in use comes first, because the operator must stay able to log in with it.
+        // The login that the operator is using takes precedence over the Secret's present content, because the operator
+        // must stay able to log in with it.
         var own = login?.Credentials ?? await ReadAsync(LoginSecret.OfOperator(layout)!);
-        LoginSecret ofJobs = LoginSecret.OfJobs(layout)!;
-        var jobs = ofJobs == LoginSecret.OfOperator(layout) ? own : await ReadAsync(ofJobs);
-        return jobs.User != own.User || jobs == own
-            ? new OwnUsers(own, jobs)
-            : throw new UserProblemException(
-                "InvalidSpec", $"The Secret {ofJobs.Name} names the operator's user, but with another password.");
-
-        async Task<(string User, string Password)> ReadAsync(LoginSecret place)
+        LoginSecret jobsSecret = LoginSecret.OfJobs(layout)!;
+        var jobs = jobsSecret == LoginSecret.OfOperator(layout) ? own : await ReadAsync(jobsSecret);
+        if (jobs.User == own.User && jobs.Password != own.Password)
         {
-            V1Secret? secret = await client.GetAsync<V1Secret>(place.Name, layout.Namespace, cancellationToken);
-            return place.Read(secret) ?? throw new UserProblemException("InvalidSpec", place.ProblemOf(secret)!);
+            throw new UserProblemException(
+                "InvalidSpec", $"The Secret {jobsSecret.Name} names the operator's user, but with another password.");
+        }
+
+        return new OwnUsers(own, jobs);
+
+        async Task<(string User, string Password)> ReadAsync(LoginSecret source)
+        {
+            V1Secret? secret = await client.GetAsync<V1Secret>(source.Name, layout.Namespace, cancellationToken);
+            return source.Read(secret) ?? throw new UserProblemException("InvalidSpec", source.ProblemOf(secret)!);
         }
     }
 
+    /// <summary>Makes sure that the operator's user and the Jobs' user exist in etcd with their passwords, that
+    /// <c>root</c> exists, and that all three have the role root.</summary>
     public async Task KeepAsync(
         IKubernetesClient client,
         ClusterLayout layout,
@@ -42,15 +48,17 @@ internal sealed record OwnUsers((string User, string Password) Operator, (string
         HashSet<string> users = await store.UsersAsync();
         foreach ((string user, string password) in new[] { Operator, Jobs }.Distinct())
         {
-            await KeepPasswordAsync(store, user, password, !users.Add(user), isEnabled);
+            bool exists = !users.Add(user);
+            await KeepPasswordAsync(store, user, password, exists, isEnabled);
             await MakeRootAsync(store, user);
         }
 
         if (!users.Contains(Root))
         {
-            var place = new LoginSecret(GeneratedLogins.RootSecret(layout));
-            V1Secret secret = await GeneratedLogins.CreateAsync(client, layout, place.Name, Root, cancellationToken);
-            await store.AddUserAsync(Root, place.Read(secret)?.Password);
+            var rootLogin = new LoginSecret(GeneratedLogins.RootSecret(layout));
+            V1Secret secret =
+                await GeneratedLogins.CreateAsync(client, layout, rootLogin.Name, Root, cancellationToken);
+            await store.AddUserAsync(Root, rootLogin.Read(secret)?.Password);
         }
 
         await MakeRootAsync(store, Root);
@@ -65,13 +73,16 @@ internal sealed record OwnUsers((string User, string Password) Operator, (string
                 return;
             await store.SetPasswordAsync(user, password);
 
-            // The operator may be connected as its own user, so it does not delete that one.
-            if (user == Operator.User || user == Root || await store.HasPasswordAsync(user, password))
+            // The operator's user and root are never deleted and added again while authentication is on, because the
+            // operator may be connected as one of them.
+            if (user == Operator.User || user == Root)
+                return;
+            if (await store.HasPasswordAsync(user, password))
                 return;
         }
 
-        // Recreate the user: one that was created without a password can never get one, and etcd does not report how a
-        // user was created.
+        // An existing user is deleted and added again. A user that was created without a password can never get a
+        // password, and etcd does not report how a user was created.
         if (exists)
             await store.DeleteUserAsync(user);
         await store.AddUserAsync(user, password);

@@ -6,51 +6,54 @@ using Kv.Operator.Clusters.Configuration;
 
 namespace Kv.Operator.Access.Users;
 
-/// <summary>Writes the Secrets of a standby's KvUsers, so that applications can be deployed before a promotion. The
-/// users count as ready, like the standby itself, because deployment tools would wait for them for ever.</summary>
+/// <summary>Writes the Secrets of a standby's KvUsers, so that applications can be deployed before a promotion. These
+/// KvUsers are reported as ready although their credentials do not work yet, as is the standby itself, because
+/// deployment tools would otherwise wait for them forever.</summary>
 internal sealed class StandbyUsers(
     IKubernetesClient client, ClusterLayout layout, AuthMemory memory, UserStatus statuses, TimeProvider clock)
 {
     private const int CheckedMax = 50;
 
-    private static readonly TimeSpan RestFor = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan RecheckAfter = TimeSpan.FromMinutes(1);
 
     public required UserIssuer Issuer { get; init; }
 
-    /// <summary>Names that the cluster's own users have.</summary>
+    /// <summary>The etcd user names that the cluster itself uses, which no KvUser may take.</summary>
     public required HashSet<string> Reserved { get; init; }
 
-    /// <returns>False if changed users are left for the next pass.</returns>
+    /// <summary>Writes the Secret and the status of a limited number of KvUsers: first the changed users, and then the
+    /// users that have gone unchecked the longest.</summary>
+    /// <returns>True if all changed KvUsers have been handled; false if some are left for the next pass.</returns>
     public async Task<bool> RunAsync(IReadOnlyList<V1KvUser> users, CancellationToken token)
     {
-        bool areSame = layout.Cluster.Status.Standby?.Users == EtcdUser.RightsOf(users).Digest;
+        bool matchesSource = layout.Cluster.Status.Standby?.Users == EtcdUser.RightsOf(users).Digest;
         var holders = EtcdUser.HoldersOf(users).ToDictionary(EtcdUser.NameOf, user => user.Name());
-        string common = $"{layout.Cluster.Generation()} {areSame} {Issuer.Fingerprint()}";
-        string InputOf(V1KvUser user) => $"{UserSecret.WishOf(user)} {holders[EtcdUser.NameOf(user)]} {common}";
+        string clusterInput = $"{layout.Cluster.Generation()} {matchesSource} {Issuer.Fingerprint()}";
+        string InputOf(V1KvUser user) => $"{UserSecret.WishOf(user)} {holders[EtcdUser.NameOf(user)]} {clusterInput}";
         bool IsChanged(V1KvUser user) => memory.Of(user)?.Input != InputOf(user);
 
         memory.KeepOnly(users.Select(user => user.Uid()));
         V1KvUser[] due =
         [
-            .. users.Where(user => IsChanged(user) || clock.GetUtcNow() - memory.Of(user)?.At >= RestFor)
+            .. users.Where(user => IsChanged(user) || clock.GetUtcNow() - memory.Of(user)?.At >= RecheckAfter)
                 .OrderBy(user => IsChanged(user) ? null : memory.Of(user)?.At).Take(CheckedMax),
         ];
         foreach (V1KvUser user in due)
         {
-            await KeepAsync(KubernetesJson.Clone(user), holders[EtcdUser.NameOf(user)], areSame, token);
+            await KeepAsync(KubernetesJson.Clone(user), holders[EtcdUser.NameOf(user)], matchesSource, token);
             memory.Note(user, new CheckedUser(InputOf(user), Password: null, clock.GetUtcNow()));
         }
 
         return !users.Any(IsChanged);
     }
 
-    private async Task KeepAsync(V1KvUser user, string holder, bool areSame, CancellationToken token)
+    private async Task KeepAsync(V1KvUser user, string holder, bool matchesSource, CancellationToken token)
     {
         string phase = UserStatus.Ready;
         string message;
         try
         {
-            message = await WriteSecretAsync(user, holder, areSame, token);
+            message = await WriteSecretAsync(user, holder, matchesSource, token);
         }
         catch (UserProblemException exception)
         {
@@ -64,13 +67,16 @@ internal sealed class StandbyUsers(
         await statuses.WriteAsync(user, phase, message, add: null, token);
     }
 
-    private async Task<string> WriteSecretAsync(V1KvUser user, string holder, bool areSame, CancellationToken token)
+    /// <returns>The message for the KvUser's status.</returns>
+    private async Task<string> WriteSecretAsync(
+        V1KvUser user, string holder, bool matchesSource, CancellationToken token)
     {
         EtcdUser.RequireFreeName(user, holder, Reserved, layout);
 
-        // With a shared CA, a certificate also works at the source, where its name may belong to another user.
+        // A certificate with the user's name is issued only once both sites are known to have the same KvUsers. If the
+        // sites share a CA, the certificate also works at the source, where that name may belong to another user.
         var secret = new UserSecret(client, layout, user);
-        if (secret.MayNameUser && !areSame)
+        if (secret.MayNameUser && !matchesSource)
             return "The cluster is a standby. The Secret is written once its KvUsers are known to be the source's.";
         await secret.KeepAsync(Issuer, clock.GetUtcNow(), token);
         return $"The credentials are in the Secret {UserSecret.NameOf(user)}. They work once the standby is promoted.";

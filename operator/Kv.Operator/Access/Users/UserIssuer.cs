@@ -6,14 +6,17 @@ using Kv.Operator.Access.Certificates;
 namespace Kv.Operator.Access.Users;
 
 /// <summary>Issues the client certificates of KvUsers.</summary>
-/// <param name="Authority">Null unless the operator is the issuer.</param>
+/// <param name="Authority">The cluster's CA, which signs the certificates; null if the operator does not issue
+/// them.</param>
 /// <param name="Bundle">The CAs that clients must trust; null without TLS.</param>
 internal sealed record UserIssuer(AuthorityState? Authority, string? Bundle)
 {
-    /// <summary>Changes with the CAs. It is valid only within this process.</summary>
+    /// <summary>Returns a value that changes when the trusted CAs or the signing CA change. The value can be compared
+    /// only within this process, because .NET's string hashes differ between processes.</summary>
     public string Fingerprint() => $"{Bundle?.GetHashCode()} {Authority?.Current.Certificate.GetHashCode()}";
 
-    /// <summary>Returns the held certificate if it is still good, and otherwise a new one.</summary>
+    /// <summary>Returns the user's present certificate if it has the right name and needs no renewal, and otherwise
+    /// issues a new certificate.</summary>
     /// <param name="name">The common name; null if the user logs in with a password and needs the certificate only for
     /// the TLS handshake. etcd's JSON gateway refuses a client whose certificate has a common name.</param>
     public IssuedCertificate Keep(IssuedCertificate? held, string? name, DateTimeOffset now)
@@ -26,9 +29,14 @@ internal sealed record UserIssuer(AuthorityState? Authority, string? Bundle)
                 "cannot issue one. Use spec.tls.client.users of the cluster.");
         }
 
-        return held is { IsPair: true } && NameIn(held) == (name ?? "") && Authority.StillServes(held, [], now)
-            ? held
-            : Authority.Signer.Issue(name, [], now, AuthorityPlan.LeafLife, RandomNumberGenerator.GetBytes(16));
+        if (held is { IsPair: true })
+        {
+            bool hasRightName = NameIn(held) == (name ?? "");
+            if (hasRightName && Authority.StillServes(held, [], now))
+                return held;
+        }
+
+        return Authority.Signer.Issue(name, [], now, AuthorityPlan.LeafLife, RandomNumberGenerator.GetBytes(16));
     }
 
     private static string NameIn(IssuedCertificate leaf)

@@ -18,40 +18,41 @@ internal sealed class UserPass(
     TimeProvider clock)
 {
     private const int ChangedMax = 200;
-    private const int RestingMax = 10;
+    private const int RecheckedMax = 10;
     private const int ParallelMax = 16;
 
-    private static readonly TimeSpan RestFor = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan RecheckAfter = TimeSpan.FromSeconds(30);
 
     public required UserIssuer Issuer { get; init; }
 
     public required bool IsEnabled { get; init; }
 
-    /// <summary>Names that the cluster's own users have.</summary>
+    /// <summary>The etcd user names that the cluster itself uses, which no KvUser may take.</summary>
     public required HashSet<string> Reserved { get; init; }
 
     /// <summary>Whether authentication is on, or will be at the end of this pass.</summary>
     private bool IsEnforced => layout.Spec.Auth?.Enabled ?? IsEnabled;
 
-    /// <returns>False if users are left for the next pass.</returns>
+    /// <returns>True if all work is done; false if some users are left to check or to delete in the next
+    /// pass.</returns>
     public async Task<bool> RunAsync(IReadOnlyList<V1KvUser> users, CancellationToken cancellationToken)
     {
         var holders = EtcdUser.HoldersOf(users).ToDictionary(EtcdUser.NameOf, user => user.Name());
-        string common = $"{layout.Cluster.Generation()} {IsEnforced} {Issuer.Fingerprint()}";
-        string InputOf(V1KvUser user) => $"{UserSecret.WishOf(user)} {holders[EtcdUser.NameOf(user)]} {common}";
+        string clusterInput = $"{layout.Cluster.Generation()} {IsEnforced} {Issuer.Fingerprint()}";
+        string InputOf(V1KvUser user) => $"{UserSecret.WishOf(user)} {holders[EtcdUser.NameOf(user)]} {clusterInput}";
         memory.KeepOnly(users.Select(user => user.Uid()));
+
         ILookup<bool, V1KvUser> byChange = users.ToLookup(user => memory.Of(user)?.Input != InputOf(user));
-        V1KvUser[] due =
-        [
-            .. byChange[true].Take(ChangedMax),
-            .. byChange[false].Where(user => clock.GetUtcNow() - memory.Of(user)!.At >= RestFor)
-                .OrderBy(user => memory.Of(user)!.At).Take(RestingMax),
-        ];
+        IEnumerable<V1KvUser> changed = byChange[true];
+        IEnumerable<V1KvUser> dueForRecheck = byChange[false]
+            .Where(user => clock.GetUtcNow() - memory.Of(user)!.At >= RecheckAfter)
+            .OrderBy(user => memory.Of(user)!.At);
+        V1KvUser[] due = [.. changed.Take(ChangedMax), .. dueForRecheck.Take(RecheckedMax)];
         if (due.Length == 0 && memory.Swept?.SetEquals(holders.Keys) == true)
             return true;
 
         var found = new AuthListing(IsEnabled, await store.UsersAsync(), await store.RolesAsync());
-        bool isSwept = await RevokeAsync(found, holders.Keys, cancellationToken);
+        bool isSwept = await RemoveOrphansAsync(found, holders.Keys, cancellationToken);
         memory.Swept = isSwept ? [.. holders.Keys] : null;
         int parallel = store.AllowsParallelCalls ? ParallelMax : 1;
         await Parallel.ForEachAsync(
@@ -64,7 +65,8 @@ internal sealed class UserPass(
 
     /// <summary>Removes the etcd users that the operator created and that no KvUser asks for. The informer's cache may
     /// be stale or empty, so the KvUsers are listed from the API server first.</summary>
-    private async Task<bool> RevokeAsync(
+    /// <returns>False if there were too many such users for one pass.</returns>
+    private async Task<bool> RemoveOrphansAsync(
         AuthListing found, IEnumerable<string> wanted, CancellationToken cancellationToken)
     {
         string[] orphans = [.. EtcdUser.OwnedIn(found.Roles).Except(wanted).Except(Reserved)];
@@ -89,10 +91,13 @@ internal sealed class UserPass(
         catch (KubernetesException exception)
             when (exception.IsConflict || exception.IsAlreadyExists || exception.IsNotFound)
         {
-            // The next pass has the current objects.
+            // An object has changed since it was read. The user is not noted as checked, so the next pass tries again
+            // with the current objects.
         }
     }
 
+    /// <summary>Sets up one KvUser. If a problem prevents that, the problem is written to the KvUser's
+    /// status.</summary>
     /// <returns>The password that the etcd user has; empty if it has none, null if the user is not ready.</returns>
     private async Task<string?> KeepOrReportAsync(
         V1KvUser user, string holder, string input, AuthListing found, CancellationToken cancellationToken)
@@ -111,33 +116,39 @@ internal sealed class UserPass(
             await statuses.WriteAsync(user, "NotAllowed", message, add: null, cancellationToken);
         }
 
-        // A problem with the Secret must not keep a user's permissions from being reduced.
-        if (holder == user.Name() && IsOurs(user, found) && found.Users.Contains(EtcdUser.NameOf(user)) &&
-            !Reserved.Contains(EtcdUser.NameOf(user)))
-        {
+        // The permissions of an existing etcd user are still updated, because a problem with the Secret must not keep
+        // them from being reduced.
+        string name = EtcdUser.NameOf(user);
+        bool mayUseName = holder == user.Name() && !Reserved.Contains(name);
+        if (mayUseName && WasCreatedByOperator(user, found) && found.Users.Contains(name))
             await EtcdUser.KeepAsync(store, found, user, password: null);
-        }
 
         return null;
     }
 
+    /// <summary>Writes a KvUser's Secret, then its etcd user, and then its status. Returns the user's password, which
+    /// is empty if the user has none.</summary>
     private async Task<string> KeepAsync(
         V1KvUser user, string holder, string input, AuthListing found, CancellationToken cancellationToken)
     {
         string name = EtcdUser.NameOf(user);
         EtcdUser.RequireFreeName(user, holder, Reserved, layout);
-        if (found.Users.Contains(name) && !IsOurs(user, found))
+        if (found.Users.Contains(name) && !WasCreatedByOperator(user, found))
             throw EtcdUser.NameTaken(name, "exists, and the operator did not create it");
 
         (string? password, bool isRenewed, bool hadPassword, DateTimeOffset issuedAt) =
             await new UserSecret(client, layout, user).KeepAsync(Issuer, clock.GetUtcNow(), cancellationToken);
         if (hadPassword && password is null && found.Users.Contains(name))
         {
-            await store.DeleteUserAsync(name); // and its password with it
+            // The user no longer logs in with a password. Deleting the etcd user revokes the old password, and the user
+            // is added again below.
+            await store.DeleteUserAsync(name);
             found = found with { Users = [] };
         }
 
-        if (memory.Of(user) is not { } known || known.Input != input || known.Password != (password ?? ""))
+        CheckedUser? lastCheck = memory.Of(user);
+        bool isUpToDate = lastCheck is not null && lastCheck.Input == input && lastCheck.Password == (password ?? "");
+        if (!isUpToDate)
             await EtcdUser.KeepAsync(store, found, user, password, isRenewed);
         string message = IsEnforced
             ? $"The credentials are in the Secret {UserSecret.NameOf(user)}."
@@ -152,8 +163,9 @@ internal sealed class UserPass(
         return password ?? "";
     }
 
-    // If a client has deleted the marker role, the KvUser's status still shows that the operator created the user.
-    private bool IsOurs(V1KvUser user, AuthListing found) =>
+    /// <summary>Whether the operator has created the KvUser's etcd user. The role that the operator creates for each
+    /// user normally shows this. If a client has deleted that role, the KvUser's status still shows it.</summary>
+    private bool WasCreatedByOperator(V1KvUser user, AuthListing found) =>
         found.Roles.Contains(EtcdUser.RoleOf(EtcdUser.NameOf(user))) ||
         (user.Status.Username is not null && user.Status.ClusterId == layout.Cluster.Status.ClusterId);
 }

@@ -14,8 +14,8 @@ using Kv.Operator.Clusters.Model;
 
 namespace Kv.Operator.Access.Users;
 
-/// <summary>Writes and renews the Secret of a KvUser. It holds the only copy of the password, so it is written before
-/// the etcd user.</summary>
+/// <summary>Writes and renews the Secret of a KvUser. The Secret holds the only copy of the password, so it must be
+/// written before the etcd user gets that password.</summary>
 internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout layout, V1KvUser user)
 {
     private const string Password = "password";
@@ -36,21 +36,24 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
 
     private bool _hadPassword;
 
-    /// <summary>Whether the Secret could get a certificate with the user's name.</summary>
+    /// <summary>Whether the Secret could get a client certificate whose common name is the etcd user's name, and which
+    /// therefore logs in as that user.</summary>
     public bool MayNameUser => NeedsCertificate && user.Spec.Login != UserLoginKind.Password;
 
-    private static string[] Requests { get; } = [Names.RenewCertificate, Names.RenewPassword];
+    private static string[] RenewalAnnotations { get; } = [Names.RenewCertificate, Names.RenewPassword];
 
     private bool NeedsCertificate => layout.Tls?.Client is { RequireClientCertificate: true };
 
-    /// <summary>By default, a password stays when the cluster begins to require certificates, because clients use it.
-    /// </summary>
+    /// <summary>Whether the user logs in with a password. Unless spec.login decides, a user gets a password if the
+    /// cluster requires no client certificates. The user also keeps an existing password when the cluster begins to
+    /// require certificates, because clients use that password.</summary>
     private bool HasPassword =>
         user.Spec.Login is { } login ? login == UserLoginKind.Password : !NeedsCertificate || _hadPassword;
 
-    /// <summary>Changes with the user's spec, and with each request for a renewal.</summary>
+    /// <summary>Returns a text that changes whenever the KvUser's spec changes, or an annotation requests new
+    /// credentials.</summary>
     public static string WishOf(V1KvUser user) =>
-        $"{user.Generation()} {string.Join(' ', Requests.Select(request => user.GetAnnotation(request)))}";
+        $"{user.Generation()} {string.Join(' ', RenewalAnnotations.Select(request => user.GetAnnotation(request)))}";
 
     public static string NameOf(V1KvUser user) => user.Spec.Secret.Name ?? user.Name();
 
@@ -70,7 +73,8 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
         }
         catch (KubernetesException exception) when (exception.IsRefusal)
         {
-            // The KvUser reports this once its cluster serves.
+            // The refusal is ignored here. The KvUser's status reports it once the cluster serves, when the Secret is
+            // written.
         }
     }
 
@@ -102,18 +106,31 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
         _hadPassword = found?.GetAnnotation(PasswordKey) is not null;
         bool isDated = DateTimeOffset.TryParse(
             found?.GetAnnotation(IssuedAt), CultureInfo.InvariantCulture, out DateTimeOffset issuedAt);
-        bool isDue = !isDated || now - issuedAt >= DurationText.Parse(user.Spec.RenewAfter);
-        bool IsDue(string request) =>
-            isDue || (user.GetAnnotation(request) is { } asked && asked != found!.GetAnnotation(request));
-        string before = found.Text(found?.GetAnnotation(PasswordKey) ?? KeyOf(Password));
-        string? password = !HasPassword ? null
-            : IsDue(Names.RenewPassword) || before.Length == 0 ? GeneratedLogins.NewPassword()
-            : before;
-        var held = new IssuedCertificate(found.Text(KeyOf(Certificate)), found.Text(KeyOf(PrivateKey)));
-        IssuedCertificate? certificate = NeedsCertificate
-            ? issuer.Keep(IsDue(Names.RenewCertificate) ? null : held, HasPassword ? null : EtcdUser.NameOf(user), now)
-            : null;
-        if (HasPassword ? password != before : certificate != held)
+        bool isTooOld = !isDated || now - issuedAt >= DurationText.Parse(user.Spec.RenewAfter);
+
+        // An annotation of the KvUser requests a renewal until its value has been copied to the Secret.
+        bool IsRenewalDue(string request) =>
+            isTooOld || (user.GetAnnotation(request) is { } asked && asked != found!.GetAnnotation(request));
+
+        string oldPassword = found.Text(found?.GetAnnotation(PasswordKey) ?? KeyOf(Password));
+        string? password = null;
+        if (HasPassword)
+        {
+            bool needsNewPassword = IsRenewalDue(Names.RenewPassword) || oldPassword.Length == 0;
+            password = needsNewPassword ? GeneratedLogins.NewPassword() : oldPassword;
+        }
+
+        var oldCertificate = new IssuedCertificate(found.Text(KeyOf(Certificate)), found.Text(KeyOf(PrivateKey)));
+        IssuedCertificate? certificate = null;
+        if (NeedsCertificate)
+        {
+            IssuedCertificate? reusable = IsRenewalDue(Names.RenewCertificate) ? null : oldCertificate;
+            string? commonName = HasPassword ? null : EtcdUser.NameOf(user);
+            certificate = issuer.Keep(reusable, commonName, now);
+        }
+
+        bool hasNewLogin = HasPassword ? password != oldPassword : certificate != oldCertificate;
+        if (hasNewLogin)
             issuedAt = DateTimeOffset.FromUnixTimeSeconds(now.ToUnixTimeSeconds());
 
         V1Secret wanted = Build(found, DataOf(password, certificate, issuer.Bundle), issuedAt);
@@ -121,30 +138,38 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
             await client.CreateAsync(wanted, cancellationToken);
         else if (KubernetesJson.Serialize(found) != KubernetesJson.Serialize(wanted))
             await client.PatchAsync(found, wanted, cancellationToken);
-        return (password, password != before, _hadPassword, issuedAt);
+        return (password, password != oldPassword, _hadPassword, issuedAt);
     }
 
     private static string IdOf(V1KvUser user) => $"{user.Namespace()}/{user.Name()}";
 
-    /// <summary>Reads the Secret. A copy from another namespace is taken over, and loses the original's credentials.
-    /// </summary>
+    /// <summary>Reads the KvUser's Secret, and returns null if it does not exist. If a backup tool has copied the
+    /// Secret from another namespace, the copy is first emptied of the original's credentials and assigned to this
+    /// KvUser.</summary>
     private static Task<V1Secret?> ReadAsync(
         IKubernetesClient client, V1KvUser user, CancellationToken cancellationToken) =>
         client.ModifyAsync<V1Secret>(
             NameOf(user), NamespaceOf(user), secret => TryTakeCopy(secret, user), cancellationToken);
 
+    /// <summary>Empties the Secret and assigns it to the KvUser, if it is a backup tool's copy of the Secret of a
+    /// KvUser with the same name in another namespace. Returns whether the Secret was changed.</summary>
     private static bool TryTakeCopy(V1Secret secret, V1KvUser user)
     {
         bool isCopy = secret.GetAnnotation(WrittenIn) is { } home
             ? home != secret.Namespace()
             : secret.GetLabel(Names.VeleroRestore) is not null;
-        if (!isCopy || BelongsTo(secret, user) || secret.GetAnnotation(Names.User)?.Split('/')[^1] != user.Name())
+        if (!isCopy || BelongsTo(secret, user))
+            return false;
+        string? originalUserName = secret.GetAnnotation(Names.User)?.Split('/')[^1];
+        if (originalUserName != user.Name())
             return false;
         secret.Data = null;
         secret.SetAnnotation(Names.User, IdOf(user));
         return true;
     }
 
+    /// <summary>Whether the KvUser's Secret would have a name that the cluster needs for one of its own
+    /// Secrets.</summary>
     private bool IsReserved()
     {
         string[] names =
@@ -156,6 +181,8 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
         return NamespaceOf(user) == layout.Namespace && names.Contains(NameOf(user));
     }
 
+    /// <summary>Returns the name that a data key has in this Secret, because spec.secret.keys can rename the usual
+    /// keys.</summary>
     private string KeyOf(string usual) =>
         user.Spec.Secret.Keys is { } keys && keys.TryGetValue(usual, out string? other) ? other : usual;
 
@@ -172,7 +199,8 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
             .ToDictionary(entry => entry.First, entry => Encoding.UTF8.GetBytes(entry.Second!));
     }
 
-    /// <summary>Keeps the labels and annotations that other tools have added.</summary>
+    /// <summary>Builds the wanted Secret. It starts from the existing Secret, if there is one, so that the labels and
+    /// annotations of other tools are kept.</summary>
     private V1Secret Build(V1Secret? found, Dictionary<string, byte[]> data, DateTimeOffset issuedAt)
     {
         V1Secret secret = found is not null ? KubernetesJson.Clone(found) : new V1Secret
@@ -185,16 +213,13 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
             },
             Type = "Opaque",
         };
-        if (found?.Data is not { } held || held.Count != data.Count ||
-            data.Any(entry => !held.TryGetValue(entry.Key, out byte[]? bytes) || !bytes.SequenceEqual(entry.Value)))
-        {
+        if (!HasData(found, data))
             secret.Data = data;
-        }
 
         secret.SetAnnotation(Names.User, IdOf(user));
         secret.SetAnnotation(WrittenIn, NamespaceOf(user));
         secret.SetAnnotation(IssuedAt, issuedAt.UtcDateTime.ToString("s", CultureInfo.InvariantCulture) + "Z");
-        foreach (string request in Requests.Where(each => user.GetAnnotation(each) is not null))
+        foreach (string request in RenewalAnnotations.Where(each => user.GetAnnotation(each) is not null))
             secret.SetAnnotation(request, user.GetAnnotation(request));
         if (HasPassword)
             secret.SetAnnotation(PasswordKey, KeyOf(Password));
@@ -203,6 +228,14 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
         if (NamespaceOf(user) == user.Namespace() && !secret.IsOwnedBy(user))
             secret.Metadata.OwnerReferences = [user.MakeOwnerReference()];
         return secret;
+    }
+
+    /// <summary>Whether the Secret exists, and has exactly the given keys and values.</summary>
+    private static bool HasData(V1Secret? secret, Dictionary<string, byte[]> data)
+    {
+        if (secret?.Data is not { } held || held.Count != data.Count)
+            return false;
+        return data.All(entry => held.TryGetValue(entry.Key, out byte[]? bytes) && bytes.SequenceEqual(entry.Value));
     }
 
     private void CheckSpec()
@@ -221,8 +254,9 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
             throw new UserProblemException("InvalidSpec", problem);
     }
 
-    // The cluster must list the target namespace, and that namespace must accept Secrets from the cluster's. Otherwise
-    // the owner of any cluster could create Secrets in every namespace.
+    /// <summary>Checks that the KvUser may have its Secret in another namespace, and adds the finalizer that deletes
+    /// such a Secret. The cluster must list the target namespace, and that namespace must accept Secrets from the
+    /// cluster's namespace. Otherwise the owner of any cluster could create Secrets in every namespace.</summary>
     private async Task CheckNamespaceAsync(CancellationToken cancellationToken)
     {
         string target = NamespaceOf(user);
@@ -234,8 +268,9 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
                 "NotAllowed", $"spec.auth.secretNamespaces of the cluster {layout.Name} does not list {target}.");
         }
 
-        V1Namespace? space = await client.GetAsync<V1Namespace>(target, cancellationToken: cancellationToken);
-        string[] sources = space?.GetAnnotation(Names.SecretsFrom)?.Split(',', StringSplitOptions.TrimEntries) ?? [];
+        V1Namespace? targetNamespace = await client.GetAsync<V1Namespace>(target, cancellationToken: cancellationToken);
+        string? accepted = targetNamespace?.GetAnnotation(Names.SecretsFrom);
+        string[] sources = accepted?.Split(',', StringSplitOptions.TrimEntries) ?? [];
         if (!sources.Contains(layout.Namespace))
         {
             throw new UserProblemException(

@@ -8,7 +8,8 @@ using Kv.Operator.Clusters.Status;
 
 namespace Kv.Operator.Access.Users;
 
-/// <summary>Writes the status of KvUsers, if it has changed.</summary>
+/// <summary>Writes the status of a KvUser, unless the status is unchanged. A new status with a problem is also
+/// published as a warning event.</summary>
 public sealed class UserStatus(IKubernetesClient client, ISnapshotEvents events, TimeProvider clock)
 {
     public const string Ready = "Ready";
