@@ -8,6 +8,7 @@ internal static class OwnWrites
 {
     public static WriteOptions Real { get; } = new() { FieldManager = Names.FieldManager };
 
-    /// <summary>Only asks whether the API server would accept the object.</summary>
+    /// <summary>The options for a dry run, which stores nothing and only asks whether the API server would accept the
+    /// object.</summary>
     public static WriteOptions DryRun { get; } = new() { FieldManager = Names.FieldManager, DryRun = true };
 }

@@ -5,8 +5,8 @@ namespace Kv.Operator.Resources.ApiCalls;
 
 internal static class RestoreList
 {
-    /// <summary>Returns an empty list if the KvRestore CRD or the permission to list it is missing. An installation
-    /// with the CRDs or roles of an earlier release must keep working.</summary>
+    /// <summary>Lists the KvRestores. Returns an empty list if the KvRestore CRD or the permission to list KvRestores
+    /// is missing, because an installation with the CRDs or roles of an earlier release must keep working.</summary>
     public static async Task<IList<V1KvRestore>> ListAsync(
         IKubernetesClient client, string? @namespace, CancellationToken cancellationToken)
     {

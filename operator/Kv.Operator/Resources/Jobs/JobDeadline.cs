@@ -5,12 +5,12 @@ using Kv.Operator.Members.EarlierReleases;
 
 namespace Kv.Operator.Resources.Jobs;
 
-/// <summary>The time limits of a Job: one for the wait until its container starts, and one for that container's run.
-/// </summary>
+/// <summary>Sets and checks the two time limits of a Job: how long the Job may wait for its container to start, and how
+/// long that container may run.</summary>
 /// <remarks>Kubernetes counts a Job's deadline from the Job's creation, so the minutes that an autoscaler needs for a
-/// new node would be taken from the work. The operator therefore notes the limit for the run on the Job, and judges it
-/// itself. The deadline of Kubernetes is the sum of both limits, and ends a Job that the operator no longer follows.
-/// </remarks>
+/// new node would be taken from the work. The operator therefore stores the limit for the run in an annotation of the
+/// Job, and enforces that limit itself. The Job's activeDeadlineSeconds is the sum of both limits, so Kubernetes still
+/// ends a Job that the operator no longer follows.</remarks>
 internal static class JobDeadline
 {
     /// <summary>How long a Job may be without a running container, unless the user has set a deadline.</summary>
@@ -22,7 +22,8 @@ internal static class JobDeadline
 
     private const string RunSeconds = $"{Names.Group}/run-seconds";
 
-    /// <summary>Ends a Job whose process cannot exit, for example on a hung mount.</summary>
+    /// <summary>The run limit for a Job whose command detects stalls by itself. This limit only serves to end a process
+    /// that cannot exit, for example on a hung mount.</summary>
     private static readonly TimeSpan LastResort = TimeSpan.FromDays(7);
 
     public static void Set(V1Job job, TimeSpan startMax, TimeSpan runMax)
@@ -31,9 +32,9 @@ internal static class JobDeadline
         job.Spec.ActiveDeadlineSeconds = (long)(startMax + runMax).TotalSeconds;
     }
 
-    /// <summary>Sets the limits of a Job whose work grows with the data. Kubernetes cannot see a Job's progress, so the
-    /// command judges that itself, and exits when it stalls. An image that may not notice a stall gets the least time,
-    /// and one second for each MiB.</summary>
+    /// <summary>Sets the time limits of a Job whose work grows with the data. Kubernetes cannot see a Job's progress,
+    /// so kv-node watches its own progress and exits when it stalls, and needs no tight limit. An older image that may
+    /// not notice a stall may run for <paramref name="least"/>, plus one second for each MiB of the database.</summary>
     public static void SetForData(V1Job job, V1KvCluster cluster, TimeSpan least)
     {
         TimeSpan runMax = JobImages.NoticesStalls(job.Spec.Template.Spec.Containers[0].Image)
@@ -42,11 +43,13 @@ internal static class JobDeadline
         Set(job, IdleMax, runMax);
     }
 
-    /// <param name="runningSince">When the Job's container started; null if it does not run.</param>
-    /// <returns>The failure of a Job whose container has run for too long; null otherwise.</returns>
+    /// <param name="runningSince">When the Job's container started, or null if the container is not running.</param>
+    /// <returns>A condition that describes the failure if the Job's container has run for too long, and otherwise
+    /// null.</returns>
     public static V1JobCondition? FindOverrun(V1Job job, DateTime? runningSince, DateTimeOffset now)
     {
-        // A Job that an earlier operator created has only the deadline of Kubernetes.
+        // A Job that an earlier release of the operator created lacks this annotation, so only its Kubernetes deadline
+        // applies.
         if (!long.TryParse(job.GetAnnotation(RunSeconds), CultureInfo.InvariantCulture, out long seconds))
             return null;
         if (runningSince is not { } start || (now.UtcDateTime - start).TotalSeconds < seconds)

@@ -6,66 +6,77 @@ using Kv.Operator.Resources.ToolPods;
 
 namespace Kv.Operator.Resources.Jobs;
 
-/// <summary>The result reported by a snapshot Job's pods.</summary>
-/// <param name="Revision">Null if no pod has taken the snapshot; the size and hash are then null too.</param>
-/// <param name="Problem">Why the Job is stuck or has failed; null if no problem is known.</param>
+/// <summary>The progress and the result of one of the operator's Jobs, as read from the Job's pods. The revision, size
+/// and hash are those that a snapshot Job reports.</summary>
+/// <param name="Revision">The snapshot's revision, or null if no pod has taken the snapshot. The size and the hash are
+/// then null too.</param>
+/// <param name="Problem">Why the Job is stuck or has failed, or null if no problem is known.</param>
 public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool IsVerified, string? Problem)
 {
     private const string ErrorPrefix = "Error: ";
 
-    private static readonly JsonSerializerOptions Form = new() { PropertyNameCaseInsensitive = true };
+    private static readonly JsonSerializerOptions MessageOptions = new() { PropertyNameCaseInsensitive = true };
 
-    /// <summary>Whether our container exited with code 0. With a sidecar, the Job never completes.</summary>
+    /// <summary>Whether the kv-node container has exited with code 0 in one of the Job's pods. The Job's own status
+    /// cannot tell, because a Job with an injected sidecar never completes.</summary>
     public bool HasSucceeded { get; private init; }
 
     public bool HasPods { get; private init; }
 
     public bool HasStarted { get; private init; }
 
-    /// <summary>When the newest pod was created, or evicted; null without pods.</summary>
+    /// <summary>When the Job's current attempt began: the latest time at which one of its pods was created or evicted.
+    /// Null if the Job has no pods.</summary>
     public DateTime? AttemptSince { get; private init; }
 
-    /// <summary>Since when none of the Job's containers has run; null while one runs.</summary>
+    /// <summary>The time since which the kv-node container has not been running in any of the Job's pods, or null while
+    /// the container is running.</summary>
     public DateTime? IdleSince { get; private init; }
 
-    /// <summary>When the container that runs now has started; null if none runs.</summary>
+    /// <summary>When the Job's running kv-node container started, or null if that container is not running.</summary>
     public DateTime? RunningSince { get; private init; }
 
-    /// <summary>The message of the container that succeeded; null if none has.</summary>
+    /// <summary>The termination message of the kv-node container that succeeded, or null if no container has
+    /// succeeded.</summary>
     public string? Output { get; private init; }
 
-    /// <summary>Whether our container has exited in any pod, except an evicted one that the Job replaces.</summary>
+    /// <summary>Whether the kv-node container has exited, with any exit code, in one of the Job's pods. An evicted pod
+    /// that the Job will replace does not count.</summary>
     public bool HasEnded { get; private init; }
 
-    /// <summary>Why kv-node has failed in the last attempt; null if it has reported no error.</summary>
+    /// <summary>The kind of error that kv-node reported most recently, or null if kv-node has reported no
+    /// error.</summary>
     public JobFailure? Failure { get; private init; }
 
-    /// <summary>The owner of the file that the command found; null unless that is why it has failed.</summary>
+    /// <summary>If the Job failed because it found a backup file that belongs to another owner, this is that owner.
+    /// Otherwise the value is null.</summary>
     public string? OtherOwner { get; private init; }
 
-    /// <summary>Whether a deletion did not happen, because the bucket still protects the file.</summary>
+    /// <summary>Whether the Job could not delete a backup file because the bucket still has a lock on the
+    /// file.</summary>
     public bool IsLocked { get; private init; }
 
-    /// <summary>The end of the file's lock; null if there is none, or if it is not known.</summary>
+    /// <summary>When the bucket's lock on the backup file ends, or null if the file has no lock or the end is
+    /// unknown.</summary>
     public DateTime? LockedUntil { get; private init; }
 
-    /// <summary>A pod in which our container has exited while a sidecar still runs.</summary>
+    /// <summary>A pod of the Job that a sidecar keeps alive although the kv-node container has exited, or null if there
+    /// is no such pod.</summary>
     public V1Pod? LingeringPod { get; private init; }
 
+    /// <summary>Reads a Job's result from those of the pods that the Job owns.</summary>
     /// <param name="warnings">Warning events of the namespace.</param>
     public static JobResult Of(IEnumerable<V1Pod> pods, V1Job job, IEnumerable<Corev1Event> warnings)
     {
         V1Pod[] own = [.. pods.Where(pod => pod.IsOwnedBy(job)).OrderBy(pod => pod.CreationTimestamp())];
         V1Pod? succeeded = own.FirstOrDefault(pod => StateOf(pod)?.Terminated is { ExitCode: 0 });
-        Message? result = succeeded is null ? null : Read(StateOf(succeeded)!.Terminated!.Message);
+        string? output = succeeded is null ? null : StateOf(succeeded)!.Terminated!.Message;
+        Message? result = ParseMessage(output);
+
+        // A Job with a pod failure policy replaces an evicted pod without counting the pod as a failed attempt.
         V1Pod[] counted = [.. own.Where(pod => job.Spec?.PodFailurePolicy is null || EvictionOf(pod) is null)];
-        string? problem = (own, counted) switch
-        {
-            ([], _) => LastWarning(warnings, job.Uid(), "its pod cannot be created"),
-            (_, []) => $"its pod was evicted ({EvictionOf(own[^1])!.Reason}), and has no replacement yet",
-            _ => counted.Select(pod => ProblemOf(pod) ?? WarningOf(pod, warnings)).OfType<string>().LastOrDefault(),
-        };
-        Message? error = counted.Select(pod => Read(StateOf(pod)?.Terminated?.Message))
+        string? problem = FindProblem(job, own, counted, warnings);
+        Message? error = counted.Select(pod => ParseMessage(StateOf(pod)?.Terminated?.Message))
             .LastOrDefault(message => message?.Error is not null);
         return new JobResult(result?.Revision, result?.Size, result?.Sha256, result?.Verified == true, problem)
         {
@@ -74,7 +85,7 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
             LockedUntil = result?.LockedUntil?.UtcDateTime,
             HasPods = own.Length > 0,
             HasStarted = own.Any(pod => StateOf(pod) is { Running: not null } or { Terminated: not null }),
-            Output = succeeded is null ? null : StateOf(succeeded)!.Terminated!.Message,
+            Output = output,
             AttemptSince = own.Max(pod => EvictionOf(pod)?.LastTransitionTime ?? pod.CreationTimestamp()),
             IdleSince = IdleSinceOf(job, own),
             RunningSince = own.Where(pod => pod.DeletionTimestamp() is null)
@@ -86,7 +97,8 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
         };
     }
 
-    /// <summary>Reads the JSON that a kv-node command has printed; null if it is something else.</summary>
+    /// <summary>Parses the JSON that a kv-node command has printed. Returns null if there is no output, or if the
+    /// output is not JSON of the expected type.</summary>
     public static T? Parse<T>(string? output)
         where T : class
     {
@@ -100,33 +112,61 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
         }
     }
 
+    /// <summary>Returns why the Job is stuck or has failed, or null if no problem is known.</summary>
+    private static string? FindProblem(V1Job job, V1Pod[] own, V1Pod[] counted, IEnumerable<Corev1Event> warnings)
+    {
+        if (own.Length == 0)
+            return LastWarning(warnings, job.Uid(), "its pod cannot be created");
+        if (counted.Length == 0)
+            return $"its pod was evicted ({EvictionOf(own[^1])!.Reason}), and has no replacement yet";
+        return counted.Select(pod => ProblemOf(pod) ?? WarningOf(pod, warnings)).OfType<string>().LastOrDefault();
+    }
+
+    /// <summary>Returns the state of the pod's kv-node container, or null if the pod reports none yet.</summary>
     private static V1ContainerState? StateOf(V1Pod pod) =>
         pod.Status.ContainerStatuses?.FirstOrDefault(each => each.Name == ToolPod.Container)?.State;
 
-    // A pod on a dead node seems to run, until Kubernetes marks it for deletion.
-    private static DateTime? IdleSinceOf(V1Job job, V1Pod[] pods) =>
-        pods.Any(pod => StateOf(pod)?.Running is not null && pod.DeletionTimestamp() is null)
-            ? null
-            : pods.Select(pod => StateOf(pod)?.Terminated?.FinishedAt ?? pod.DeletionTimestamp())
-                .Concat(pods.Select(pod => pod.CreationTimestamp())).Append(job.CreationTimestamp()).Max();
+    private static DateTime? IdleSinceOf(V1Job job, V1Pod[] pods)
+    {
+        // A pod that is being deleted does not count as running, because a pod on a dead node still reports a running
+        // container. The deletion timestamp that Kubernetes sets is the only sign that such a pod is lost.
+        bool isRunning = pods.Any(pod => StateOf(pod)?.Running is not null && pod.DeletionTimestamp() is null);
+        if (isRunning)
+            return null;
+
+        IEnumerable<DateTime?> endTimes =
+            pods.Select(pod => StateOf(pod)?.Terminated?.FinishedAt ?? pod.DeletionTimestamp());
+        IEnumerable<DateTime?> creationTimes = pods.Select(pod => pod.CreationTimestamp());
+        return endTimes.Concat(creationTimes).Append(job.CreationTimestamp()).Max();
+    }
 
     internal static V1PodCondition? EvictionOf(V1Pod pod) =>
         pod.Status.Conditions?.FirstOrDefault(each => each is { Type: ToolJob.Disruption, Status: "True" });
 
-    private static bool IsLingering(V1Pod pod) =>
-        pod.DeletionTimestamp() is null && StateOf(pod)?.Terminated is not null &&
-        pod.Status.ContainerStatuses!.Any(each => each.State?.Terminated is null);
+    /// <summary>Whether a sidecar keeps the pod alive although the pod's kv-node container has exited.</summary>
+    private static bool IsLingering(V1Pod pod)
+    {
+        if (pod.DeletionTimestamp() is not null || StateOf(pod)?.Terminated is null)
+            return false;
+        return pod.Status.ContainerStatuses!.Any(each => each.State?.Terminated is null);
+    }
 
-    /// <summary>Only events report a volume that cannot be attached or mounted.</summary>
-    private static string? WarningOf(V1Pod pod, IEnumerable<Corev1Event> warnings) =>
-        StateOf(pod) is null or { Waiting: not null } ? LastWarning(warnings, pod.Uid(), "its pod cannot start") : null;
+    /// <summary>Returns the latest warning event of a pod whose container has not started. Returns null if the
+    /// container has started or there is no warning. Events are needed because nothing else reports a volume that
+    /// cannot be attached or mounted.</summary>
+    private static string? WarningOf(V1Pod pod, IEnumerable<Corev1Event> warnings)
+    {
+        bool isWaitingToStart = StateOf(pod) is null or { Waiting: not null };
+        return isWaitingToStart ? LastWarning(warnings, pod.Uid(), "its pod cannot start") : null;
+    }
 
-    private static string? LastWarning(IEnumerable<Corev1Event> warnings, string uid, string effect) =>
-        warnings.Where(each => each.InvolvedObject.Uid == uid)
+    private static string? LastWarning(IEnumerable<Corev1Event> warnings, string uid, string effect)
+    {
+        Corev1Event? last = warnings.Where(each => each.InvolvedObject.Uid == uid)
             .Where(each => each.Reason is not ("FailedScheduling" or "BackoffLimitExceeded" or "DeadlineExceeded"))
-            .MaxBy(each => each.LastTimestamp ?? each.EventTime) is { } last
-            ? $"{effect} ({last.Reason}): {last.Message}"
-            : null;
+            .MaxBy(each => each.LastTimestamp ?? each.EventTime);
+        return last is null ? null : $"{effect} ({last.Reason}): {last.Message}";
+    }
 
     private static string? ProblemOf(V1Pod pod)
     {
@@ -135,28 +175,29 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
             return $"its pod was stopped ({pod.Status.Reason}): {pod.Status.Message}";
         if (state?.Terminated?.Reason == "OOMKilled")
             return "its container ran out of memory (OOMKilled). Raise the memory limit in the snapshot's resources";
-        if (Read(state?.Terminated?.Message)?.Error is { } error)
+        if (ParseMessage(state?.Terminated?.Message)?.Error is { } error)
             return error;
         if (state?.Terminated is { ExitCode: not 0 } ended)
         {
-            return ContainerError.Of(ended.Message) is { Length: > 0 } text
-                ? text[(text.StartsWith(ErrorPrefix, StringComparison.Ordinal) ? ErrorPrefix.Length : 0)..]
-                : $"its container exited with code {ended.ExitCode} ({ended.Reason})";
+            string text = ContainerError.Of(ended.Message);
+            if (text.Length == 0)
+                return $"its container exited with code {ended.ExitCode} ({ended.Reason})";
+            return text.StartsWith(ErrorPrefix, StringComparison.Ordinal) ? text[ErrorPrefix.Length..] : text;
         }
 
         if (state?.Waiting is { Reason: not (null or "ContainerCreating" or "PodInitializing") } waiting)
             return $"its pod cannot start ({waiting.Reason}): {PullError.Of(pod) ?? waiting.Message}".TrimEnd(':', ' ');
-        return pod.Status.Conditions?
-            .FirstOrDefault(each => each is { Type: "PodScheduled", Status: "False" }) is { } unscheduled
-            ? $"its pod cannot be scheduled: {unscheduled.Message}"
-            : null;
+
+        V1PodCondition? unscheduled =
+            pod.Status.Conditions?.FirstOrDefault(each => each is { Type: "PodScheduled", Status: "False" });
+        return unscheduled is null ? null : $"its pod cannot be scheduled: {unscheduled.Message}";
     }
 
-    private static Message? Read(string? text)
+    private static Message? ParseMessage(string? text)
     {
         try
         {
-            return string.IsNullOrEmpty(text) ? null : JsonSerializer.Deserialize<Message>(text, Form);
+            return string.IsNullOrEmpty(text) ? null : JsonSerializer.Deserialize<Message>(text, MessageOptions);
         }
         catch (JsonException)
         {
@@ -164,6 +205,8 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
         }
     }
 
+    /// <summary>The JSON object that kv-node writes as its termination message. Earlier releases write no reason, so
+    /// their error text is searched for known phrases instead.</summary>
     private sealed record Message(
         long? Revision,
         long? Size,
@@ -187,7 +230,8 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
             if (Reason is null)
                 return JobPhrases.OwnerIn(Error ?? "");
 
-            // The owner comes from the bucket, and becomes an argument of the next Job.
+            // The owner is accepted only if it is a plain word, because the value comes from the bucket and becomes an
+            // argument of the next Job.
             return Owner is not null && SafeWord.IsValid(Owner) ? Owner : null;
         }
     }

@@ -25,29 +25,33 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
 {
     private const string Settings = $"{Names.Group}/job-settings";
 
-    /// <summary>Warnings are common while a pod starts, and most resolve themselves within this time.</summary>
+    /// <summary>Warning events are ignored for this long after a Job is created, because warnings are common while a
+    /// pod starts, and most of them resolve themselves.</summary>
     private static readonly TimeSpan StartGrace = TimeSpan.FromSeconds(20);
 
     public Task StartAsync(V1Job job, V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken token) =>
         CreateAsync(job, layout, snapshot.Spec.Resources, token);
 
-    /// <summary>Starts a Job with the resources of the cluster's snapshots.</summary>
+    /// <summary>Creates a Job with the CPU and memory of spec.snapshots.resources, or with defaults if that field is
+    /// not set.</summary>
     public Task StartAsync(V1Job job, ClusterLayout layout, CancellationToken cancellationToken) =>
         CreateAsync(job, layout, given: null, cancellationToken);
 
-    /// <summary>Covers what a Job takes from the spec, also the resources from which its own are derived.</summary>
+    /// <summary>Returns a hash of the settings that a Job takes from the cluster's spec. The hash includes the members'
+    /// and the snapshots' resources, because the Job's own resources are derived from them.</summary>
     private static string SettingsOf(ClusterLayout layout)
     {
         V1ResourceRequirements?[] resources = [layout.Working.Spec.Resources, layout.Spec.Snapshots?.Resources];
         return ShortHash.Of(ToolPod.SettingsOf(layout) + KubernetesJson.Serialize(resources));
     }
 
-    private static V1ResourceRequirements[] DefaultsOf(V1Container container, ClusterLayout layout) =>
+    private static V1ResourceRequirements[] DefaultResourcesOf(V1Container container, ClusterLayout layout) =>
         container.Args is ["snapshot", not "restore", ..] && JobImages.Streams(container.Image)
             ? JobResources.ForStreaming(layout.Working.Spec.Resources)
             : JobResources.DefaultsFor(layout.Working.Spec.Resources);
 
-    private static long ScratchOf(V1Container container, V1KvCluster cluster)
+    /// <summary>Returns the bytes of temporary disk space that the container's kv-node command needs.</summary>
+    private static long ScratchBytesOf(V1Container container, V1KvCluster cluster)
     {
         bool isToS3 = container.Args?.Any(flag => flag.StartsWith("--to=s3:", StringComparison.Ordinal)) == true;
         return container.Args switch
@@ -66,10 +70,17 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
         job.SetAnnotation(Settings, SettingsOf(layout));
         V1Container container = job.Spec.Template.Spec.Containers[0];
         given ??= layout.Spec.Snapshots?.Resources;
-        V1ResourceRequirements[] choices = given is null ? DefaultsOf(container, layout) : [given];
-        V1ResourceRequirements[] more = JobResources.WithScratch(choices, ScratchOf(container, layout.Cluster));
-        if (more.Length > choices.Length && await NodesOfferScratchAsync(cancellationToken))
-            choices = more;
+        V1ResourceRequirements[] choices = given is null ? DefaultResourcesOf(container, layout) : [given];
+        V1ResourceRequirements[] choicesWithScratch =
+            JobResources.WithScratch(choices, ScratchBytesOf(container, layout.Cluster));
+        bool needsScratch = choicesWithScratch.Length > choices.Length;
+        if (needsScratch)
+        {
+            bool nodesOfferScratch = await NodesOfferScratchAsync(cancellationToken);
+            if (nodesOfferScratch)
+                choices = choicesWithScratch;
+        }
+
         container.Resources = choices is [var only]
             ? only
             : await ChooseResourcesAsync(job, choices, cancellationToken);
@@ -79,11 +90,11 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
         }
         catch (KubernetesException exception) when (exception.IsAlreadyExists)
         {
-            // An earlier reconcile created it.
+            // An earlier reconcile pass has already created the Job.
         }
     }
 
-    /// <returns>Why the API server rejected the Job; null if it exists now.</returns>
+    /// <returns>A message that says why the API server rejected the Job, or null if the Job now exists.</returns>
     public Task<string?> TryStartAsync(
         V1Job job, V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken) =>
         RefusalOfAsync(StartAsync(job, snapshot, layout, cancellationToken));
@@ -112,25 +123,28 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
         return JobResult.Of(pods, job, isStarting ? [] : warnings);
     }
 
-    /// <summary>Deletes a Job that cannot start and has outdated settings, so that the caller starts another.</summary>
+    /// <summary>Deletes a Job that cannot start and was built from settings that have since changed, so that the caller
+    /// can create the Job again with the new settings. Returns whether the Job was deleted.</summary>
     public async Task<bool> DropIfStuckAsync(V1Job job, JobResult answer, ClusterLayout layout, CancellationToken token)
     {
-        bool isStuck = answer is { Problem: not null, HasStarted: false } &&
-            job.GetAnnotation(Settings) is { } used && used != SettingsOf(layout);
+        bool cannotStart = answer is { Problem: not null, HasStarted: false };
+        bool isStuck = cannotStart && job.GetAnnotation(Settings) is { } usedHash && usedHash != SettingsOf(layout);
         if (isStuck)
             await client.DeleteAsync(job, "Background", token);
         return isStuck;
     }
 
-    /// <summary>Finds out whether Kubernetes has failed the Job, or whether its container has run for too long. The Job
-    /// stays, so that a caller that would otherwise start it again at once keeps seeing the failure.</summary>
-    /// <returns>Null if the Job has not failed.</returns>
+    /// <summary>Finds out whether Kubernetes has failed the Job, or whether the Job's container has run for too long.
+    /// This method does not delete the Job, so that the caller keeps seeing the failure instead of starting the Job
+    /// again at once.</summary>
+    /// <returns>A condition that describes the failure, or null if the Job has not failed.</returns>
     public V1JobCondition? FailureOf(V1Job job, JobResult answer) =>
         JobConditions.FailureOf(job) ?? JobDeadline.FindOverrun(job, answer.RunningSince, clock.GetUtcNow());
 
     /// <summary>Deletes a Job whose container has run for too long, or has not started in time. This is for callers
     /// that report a final failure, after which the Job must not go on writing.</summary>
-    /// <returns>Why the Job has failed, in one of these ways or in another; null if it has not.</returns>
+    /// <returns>A condition that says why the Job has failed, whether this method ended the Job or Kubernetes did. Null
+    /// if the Job has not failed.</returns>
     public async Task<V1JobCondition?> EndIfLateAsync(
         V1Job job, JobResult answer, TimeSpan idleMax, CancellationToken cancellationToken)
     {
@@ -140,18 +154,21 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
         return overrun;
     }
 
-    /// <summary>Deletes a Job that has had no running container for too long. Its deadline allows for a large
-    /// database, and would end it much later.</summary>
-    /// <returns>Why the Job has failed, in this way or in another; null if it has not.</returns>
+    /// <summary>Deletes a Job that has had no running container for <paramref name="idleMax"/>. The Job's own deadline
+    /// allows for a large database, and would end the Job much later.</summary>
+    /// <returns>A condition that says why the Job has failed, whether this method ended the Job or Kubernetes did. Null
+    /// if the Job has not failed.</returns>
     public async Task<V1JobCondition?> FailIfIdleAsync(
         V1Job job, JobResult answer, TimeSpan idleMax, CancellationToken cancellationToken)
     {
         V1JobCondition? failure = JobConditions.FailureOf(job);
 
-        // After a drain, a Job has no pod for some seconds, and nothing shows how long the last one ran.
+        // After a node is drained, a Job has no pod for some seconds, and nothing shows how long its last pod ran. Such
+        // a Job must not count as idle since its creation.
         bool isBetweenPods = answer is { HasPods: false, Problem: null };
         bool isIdle = !isBetweenPods && clock.GetUtcNow().UtcDateTime - answer.IdleSince >= idleMax;
-        if (failure is not null || !isIdle || answer.HasSucceeded || JobConditions.IsComplete(job))
+        bool isOver = failure is not null || answer.HasSucceeded || JobConditions.IsComplete(job);
+        if (isOver || !isIdle)
             return failure;
         await client.DeleteAsync(job, "Background", cancellationToken);
         return new V1JobCondition { Reason = "DeadlineExceeded", Message = "its pod did not start in time" };
@@ -164,7 +181,9 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
             await client.DeleteAsync(pod, cancellationToken);
     }
 
-    /// <summary>Some kubelets offer no ephemeral storage, so a pod that requests it is never scheduled.</summary>
+    /// <summary>Checks a sample of the nodes for allocatable ephemeral storage. Some kubelets offer none, and a pod
+    /// that requests ephemeral storage would then never be scheduled. Returns true if the nodes cannot be
+    /// listed.</summary>
     private async Task<bool> NodesOfferScratchAsync(CancellationToken cancellationToken)
     {
         try
@@ -176,11 +195,13 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
         }
         catch (KubernetesException)
         {
-            return true; // A namespace-scoped operator may not list nodes, and nearly all nodes offer it.
+            // A namespace-scoped operator is not allowed to list nodes. Nearly all nodes offer ephemeral storage.
+            return true;
         }
     }
 
-    /// <summary>The first choice that the namespace's quotas and LimitRanges admit.</summary>
+    /// <summary>Returns the first choice of resources that the namespace's quotas and LimitRanges admit, which a dry
+    /// run of the Job's pod reveals. If every choice is rejected, returns the first choice.</summary>
     private async Task<V1ResourceRequirements> ChooseResourcesAsync(
         V1Job job, V1ResourceRequirements[] choices, CancellationToken cancellationToken)
     {
@@ -205,7 +226,8 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
             }
             catch (KubernetesException exception) when (!exception.IsServerFault)
             {
-                // If every choice is rejected, the Job's events report why.
+                // This choice was rejected, so the loop tries the next. If every choice is rejected, the Job is still
+                // created, and its events report why it gets no pod.
             }
         }
 

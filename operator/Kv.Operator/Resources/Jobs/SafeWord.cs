@@ -2,8 +2,9 @@ using System.Text.RegularExpressions;
 
 namespace Kv.Operator.Resources.Jobs;
 
-/// <summary>Checks that a value from a bucket or an annotation is one plain word. Such values become arguments of
-/// containers, in which Kubernetes would expand <c>$(NAME)</c> from a Secret.</summary>
+/// <summary>Checks that a value from a bucket or an annotation has only letters, digits and hyphens. Such a value
+/// becomes an argument of a container, where Kubernetes would expand <c>$(NAME)</c> to a variable that may come from a
+/// Secret.</summary>
 internal static partial class SafeWord
 {
     public static bool IsValid(string text) => Word().IsMatch(text);

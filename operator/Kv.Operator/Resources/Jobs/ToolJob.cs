@@ -5,26 +5,28 @@ using Kv.Operator.Resources.ToolPods;
 
 namespace Kv.Operator.Resources.Jobs;
 
-/// <summary>Builds every Job of the operator, around a <see cref="ToolPod"/>. <see cref="JobRunner"/> describes how it
-/// returns its result.</summary>
+/// <summary>Builds every Job of the operator, with a pod from <see cref="ToolPod"/>. <see cref="JobRunner"/> describes
+/// how a Job returns its result.</summary>
 internal static class ToolJob
 {
-    /// <summary>On Jobs and their pods: the name of the Job.</summary>
+    /// <summary>The label that the operator's Jobs and their pods carry. Its value is the name of the Job.</summary>
     public const string Label = "kvoperator.io/snapshot-job";
 
-    /// <summary>The condition of a pod that is drained, preempted, or lost with its node.</summary>
+    /// <summary>The type of the condition that Kubernetes sets on a pod that is drained, preempted, or lost with its
+    /// node.</summary>
     public const string Disruption = "DisruptionTarget";
 
     /// <param name="serviceAccount">Null to use the service account of the cluster's snapshot Jobs.</param>
-    /// <returns>A Job without a command. It has one attempt, and a pod that Kubernetes evicts does not count.
-    /// </returns>
+    /// <returns>A Job whose container has no command yet. The Job makes one attempt, but a pod that Kubernetes evicts
+    /// does not count as an attempt.</returns>
     public static V1Job Build(
         ClusterLayout layout, k8s.IKubernetesObject<V1ObjectMeta> owner, string name, string? serviceAccount)
     {
         var label = new ToolLabel(Label, name);
         V1PodTemplateSpec template = ToolPod.Template(layout, label, serviceAccount);
 
-        // Karpenter waits for a Job before it consolidates the Job's node. The Job's deadline limits that wait.
+        // This annotation makes Karpenter wait for the Job to end before it consolidates the Job's node. The Job's
+        // deadline limits that wait.
         AnnotateUnlessSet(template, ToolPodRules.DoNotDisrupt, "true");
         return new V1Job
         {
@@ -50,12 +52,13 @@ internal static class ToolJob
         };
     }
 
-    /// <summary>Makes the cluster autoscaler wait for a Job whose work grows with the data. A short Job does not ask
-    /// for that, because it is cheap to repeat, and because GKE Autopilot starts a special node for each pod that asks.
-    /// </summary>
+    /// <summary>Annotates a Job's pod so that the cluster autoscaler does not remove the pod's node. This is for Jobs
+    /// whose work grows with the data. A short Job does without the annotation, because such a Job is cheap to repeat,
+    /// and because GKE Autopilot starts a special node for each pod that has the annotation.</summary>
     public static void KeepNode(V1Job job) => AnnotateUnlessSet(job.Spec.Template, ToolPodRules.SafeToEvict, "false");
 
-    /// <summary>The template already has the annotations of spec.podMetadata, and the user's choice wins.</summary>
+    /// <summary>Adds an annotation unless the template already has that key. An existing value comes from the user's
+    /// spec.podMetadata, and takes precedence.</summary>
     private static void AnnotateUnlessSet(V1PodTemplateSpec template, string key, string value)
     {
         template.Metadata.Annotations ??= new Dictionary<string, string>();

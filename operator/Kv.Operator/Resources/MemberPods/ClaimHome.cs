@@ -6,14 +6,17 @@ using Kv.Operator.Clusters.Configuration;
 
 namespace Kv.Operator.Resources.MemberPods;
 
-/// <summary>Where a claim's data was written. A member's data holds the addresses of its peers, so it may start only
-/// there. Backup tools copy the annotation along with the data, and a mismatch then reveals the copy.
+/// <summary>Identifies the claim, the volume and the Kubernetes cluster in which a member's data was written, and is
+/// stored in an annotation of the claim. The data holds the addresses of the member's peers, so a member may start on
+/// the data only in that place. Backup tools copy the annotation along with the data, so an annotation that does not
+/// match its claim reveals a copy.
 /// <code>
 /// kvoperator.io/home: claim=NAMESPACE/NAME uid=CLAIM-UID volume=PV-NAME kubernetes=CA-HASH bootstrap=SOURCE-HASH
 /// </code></summary>
 public sealed record ClaimHome(string Claim, string Uid, string Volume, string Kubernetes, string Bootstrap)
 {
-    /// <summary>The claim's current identity, to compare with the identity in its annotation.</summary>
+    /// <summary>Returns the identity that the claim has now, for comparison with the identity that is stored in the
+    /// claim's annotation.</summary>
     public static ClaimHome Of(ClusterLayout layout, V1PersistentVolumeClaim claim) => new(
         $"{layout.Namespace}/{claim.Name()}",
         claim.Uid(),
@@ -26,7 +29,8 @@ public sealed record ClaimHome(string Claim, string Uid, string Volume, string K
             _ => "",
         });
 
-    /// <returns>Null if the claim has no such annotation.</returns>
+    /// <summary>Parses the identity that is stored in the claim's annotation.</summary>
+    /// <returns>Null if the claim lacks the annotation.</returns>
     public static ClaimHome? Read(V1PersistentVolumeClaim claim)
     {
         string[] fields = claim.GetAnnotation(Names.Home)?.Split(' ') ?? [];
@@ -41,11 +45,19 @@ public sealed record ClaimHome(string Claim, string Uid, string Volume, string K
     public static string Fingerprint(ReadOnlySpan<byte> bytes) =>
         Convert.ToHexStringLower(SHA256.HashData(bytes).AsSpan(0, 8));
 
-    /// <summary>Whether both describe the very same storage, even if the claim was created again.</summary>
-    /// <param name="mayReuseNames">Whether the claim comes from a tool that gives a new disk the old volume's name.
-    /// </param>
-    public bool HasSameStorage(ClaimHome other, bool mayReuseNames) => Claim == other.Claim &&
-        (Uid == other.Uid || (!mayReuseNames && Volume == other.Volume && Kubernetes == other.Kubernetes));
+    /// <summary>Whether this identity and the other describe the same disk. The claim's name must match. A claim that
+    /// was created again has a new UID, but still counts as the same if it has the same volume in the same Kubernetes
+    /// cluster.</summary>
+    /// <param name="mayReuseNames">Whether the claim comes from a tool that gives a new disk the old volume's name. An
+    /// equal volume name then proves nothing.</param>
+    public bool HasSameStorage(ClaimHome other, bool mayReuseNames)
+    {
+        if (Claim != other.Claim)
+            return false;
+        if (Uid == other.Uid)
+            return true;
+        return !mayReuseNames && Volume == other.Volume && Kubernetes == other.Kubernetes;
+    }
 
     public override string ToString() =>
         $"claim={Claim} uid={Uid} volume={Volume} kubernetes={Kubernetes} bootstrap={Bootstrap}";

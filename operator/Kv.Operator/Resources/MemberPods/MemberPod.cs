@@ -22,35 +22,40 @@ public static class MemberPod
     internal const string Container = "kv-node";
     internal const string JwtVolume = "jwt";
 
-    /// <summary>A subdirectory of the volume, so that other files can be stored next to it.</summary>
+    /// <summary>The member's data directory. It is a subdirectory of the data volume, so that other files can be stored
+    /// on the same volume.</summary>
     internal const string DataDirectory = $"{DataFolder}/data";
 
     internal const string LogDirectory = $"{LogFolder}/wal";
 
-    /// <summary>Records that the member has had data. The file is in the pod, so it survives if the volume is emptied.
-    /// </summary>
+    /// <summary>The path of a file that records that the member's volume once had data. The file is in the pod's
+    /// temporary directory and not on that volume, so the file survives if the volume is emptied.</summary>
     internal const string HasDataFile = "/tmp/has-data";
 
+    /// <summary>Builds a member's pod: the template that all of the member's pods share, plus the settings that depend
+    /// on how this pod starts. Only the template counts for <see cref="HashOf"/>.</summary>
     public static V1Pod Build(
         ClusterLayout layout, string member, PodStart start, string initialCluster, bool isServing)
     {
         V1Pod pod = Template(layout, member);
         V1Container container = pod.Spec.Containers![0];
-        string reported = start == PodStart.JoinCluster ? initialCluster : $"{member}={layout.PeerUrlOf(member)}";
+        string initialMembers =
+            start == PodStart.JoinCluster ? initialCluster : $"{member}={layout.PeerUrlOf(member)}";
         container.Args =
         [
             .. container.Args!.Select(flag => NodeFlags.WithCurrentPeerUrl(flag, layout, member)),
             .. PeerAdmission.Flags(layout, member),
-            $"--initial-cluster={reported}",
+            $"--initial-cluster={initialMembers}",
             $"--initial-cluster-state={(start == PodStart.FormCluster ? "new" : "existing")}",
 
-            // A restarted container still has its bootstrap flags. The marker keeps it from bootstrapping again if its
-            // volume was emptied.
+            // A restarted container still has its bootstrap flags. The file that --data-marker names records that the
+            // volume once had data, which keeps kv-node from bootstrapping again if the volume was emptied.
             .. start is PodStart.FormCluster or PodStart.JoinCluster ? new[] { $"--data-marker={HasDataFile}" } : [],
             .. start == PodStart.Survive ? new[] { "--force-new-cluster=true" } : [],
         ];
 
-        // Added outside the template, because these do not justify restarting members.
+        // The following settings are added outside the hashed template, because a change to them does not justify
+        // restarting the members.
         container.ImagePullPolicy = layout.PullPolicyOf(layout.MemberImage);
         pod.Spec.ImagePullSecrets = layout.PullSecrets();
         container.Env =
@@ -58,7 +63,8 @@ public static class MemberPod
             .. container.Env!,
             .. NodeVariables.ForEtcdctl(layout, member, ClientTlsFolder),
 
-            // A starting member then refuses connections instead of queueing them, so the operator need not time out.
+            // With this variable, a member that is still starting refuses connections instead of queueing them, so the
+            // operator's calls fail at once instead of timing out.
             new V1EnvVar { Name = "KV_LISTEN_WHEN_READY", Value = "true" },
         ];
         pod.Metadata.Annotations![Names.TemplateHash] = HashOf(layout);
@@ -69,8 +75,9 @@ public static class MemberPod
         return pod;
     }
 
-    /// <summary>The hash that detects outdated pods. It covers the pod as the operator builds it, because the API
-    /// server adds defaults and may rewrite images.</summary>
+    /// <summary>Returns the hash of the members' pod template. A pod that is annotated with another hash is outdated.
+    /// The hash covers the pod as the operator builds it, and not as it is stored, because the API server adds defaults
+    /// and may rewrite images.</summary>
     public static string HashOf(ClusterLayout layout)
     {
         V1Pod pod = Template(layout, "member");
@@ -81,27 +88,32 @@ public static class MemberPod
         return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 8));
     }
 
-    internal static bool HasFlag(V1Pod pod, string prefix) =>
-        pod.Spec.Containers?.FirstOrDefault(container => container.Name == Container)?.Args?
-            .Any(argument => argument.StartsWith(prefix, StringComparison.Ordinal)) == true;
+    internal static bool HasFlag(V1Pod pod, string prefix) => FindFlag(pod, prefix) is not null;
 
-    /// <summary>What a port of the pod accepts; null if the pod runs no member.</summary>
+    /// <summary>Reads from the flags of a member's pod whether a port accepts plain text, TLS or both. A port that
+    /// accepts both is always reported as <see cref="TlsMode.PlainPreferred"/>.</summary>
+    /// <returns>Null if the pod runs no member, and so has no listen URL for the port.</returns>
     internal static TlsMode? ModeOf(V1Pod pod, TlsPort port)
     {
-        string flag = port == TlsPort.Client ? "--listen-client-urls=" : "--listen-peer-urls=";
-        string? urls = pod.Spec.Containers?.FirstOrDefault(container => container.Name == Container)?.Args?
-            .FirstOrDefault(argument => argument.StartsWith(flag, StringComparison.Ordinal));
-        return (urls?.Contains("http:", StringComparison.Ordinal), urls?.Contains("https:", StringComparison.Ordinal))
-            switch
-        {
-            (true, true) => TlsMode.PlainPreferred,
-            (true, _) => TlsMode.Plain,
-            (_, true) => TlsMode.Tls,
-            _ => null,
-        };
+        string prefix = port == TlsPort.Client ? "--listen-client-urls=" : "--listen-peer-urls=";
+        if (FindFlag(pod, prefix) is not { } urls)
+            return null;
+
+        bool acceptsPlainText = urls.Contains("http:", StringComparison.Ordinal);
+        bool acceptsTls = urls.Contains("https:", StringComparison.Ordinal);
+        if (acceptsPlainText)
+            return acceptsTls ? TlsMode.PlainPreferred : TlsMode.Plain;
+        return acceptsTls ? TlsMode.Tls : null;
     }
 
-    /// <summary>Sorts object keys, so that the order of labels and other maps does not affect the hash.</summary>
+    /// <summary>Returns the first argument of the kv-node container that starts with the prefix, or null if there is
+    /// no such argument.</summary>
+    private static string? FindFlag(V1Pod pod, string prefix) =>
+        pod.Spec.Containers?.FirstOrDefault(container => container.Name == Container)?.Args?
+            .FirstOrDefault(argument => argument.StartsWith(prefix, StringComparison.Ordinal));
+
+    /// <summary>Returns a copy of the JSON with the keys of every object sorted, so that the order of labels and other
+    /// maps does not affect the template hash.</summary>
     private static JsonNode? Sorted(JsonNode? node) => node switch
     {
         JsonObject members => new JsonObject(
@@ -116,8 +128,8 @@ public static class MemberPod
         KvClusterSpec spec = layout.Spec;
         V1ObjectMeta metadata = layout.OwnedMetadata(member);
         metadata.Labels![Names.Member] = member;
-        Add(metadata.Labels, spec.PodMetadata?.Labels);
-        Add(metadata.Annotations!, spec.PodMetadata?.Annotations);
+        AddMissing(metadata.Labels, spec.PodMetadata?.Labels);
+        AddMissing(metadata.Annotations!, spec.PodMetadata?.Annotations);
         var pod = new V1Pod
         {
             Metadata = metadata,
@@ -136,7 +148,7 @@ public static class MemberPod
                 Affinity = Spread.Affinity(layout),
                 TopologySpreadConstraints = Spread.OverZones(layout),
                 SecurityContext = RestrictedProfile.OfPod(spec),
-                Containers = [Node(layout, member)],
+                Containers = [NodeContainer(layout, member)],
                 Volumes = Volumes(layout, member),
             },
         };
@@ -144,7 +156,7 @@ public static class MemberPod
         return pod;
     }
 
-    private static V1Container Node(ClusterLayout layout, string member) => new()
+    private static V1Container NodeContainer(ClusterLayout layout, string member) => new()
     {
         Name = Container,
         Image = layout.MemberImage,
@@ -159,59 +171,69 @@ public static class MemberPod
         ],
         Resources = layout.Spec.Resources,
 
-        // Startup may replay a long log. After startup, a hung member is restarted in 30 seconds, and a member without
-        // a leader gets no client traffic.
+        // The startup probe allows 15 minutes, because kv-node may have to replay a long log. After startup, the
+        // liveness probe restarts a hung member in 30 seconds, and the readiness probe keeps client traffic from a
+        // member that has no leader.
         StartupProbe = Probe("/livez", period: 1, failures: 900),
         LivenessProbe = Probe("/livez", period: 5, failures: 6),
         ReadinessProbe = Probe("/readyz", period: 2, failures: 2),
         SecurityContext = RestrictedProfile.OfContainer(),
         TerminationMessagePolicy = "FallbackToLogsOnError",
-        VolumeMounts =
+        VolumeMounts = VolumeMounts(layout),
+    };
+
+    private static List<V1VolumeMount> VolumeMounts(ClusterLayout layout)
+    {
+        List<V1VolumeMount> mounts =
         [
             new V1VolumeMount { Name = "data", MountPath = DataFolder },
             new V1VolumeMount { Name = "tmp", MountPath = "/tmp" },
-            .. layout.Spec.Storage.Log is null
-                ? []
-                : new[] { new V1VolumeMount { Name = "log", MountPath = LogFolder } },
-            .. layout.HasClientTls ? [Mount("client-tls", ClientTlsFolder)] : Array.Empty<V1VolumeMount>(),
-            .. layout.HasPeerTls ? [Mount("peer-tls", PeerTlsFolder)] : Array.Empty<V1VolumeMount>(),
-            .. layout.Spec.Auth?.Jwt is null ? [] : new[] { Mount(JwtVolume, NodeFlags.JwtFolder) },
-        ],
-    };
+        ];
+        if (layout.Spec.Storage.Log is not null)
+            mounts.Add(new V1VolumeMount { Name = "log", MountPath = LogFolder });
+        if (layout.HasClientTls)
+            mounts.Add(ReadOnlyMount("client-tls", ClientTlsFolder));
+        if (layout.HasPeerTls)
+            mounts.Add(ReadOnlyMount("peer-tls", PeerTlsFolder));
+        if (layout.Spec.Auth?.Jwt is not null)
+            mounts.Add(ReadOnlyMount(JwtVolume, NodeFlags.JwtFolder));
+        return mounts;
+    }
 
-    private static V1VolumeMount Mount(string name, string path) =>
+    private static V1VolumeMount ReadOnlyMount(string name, string path) =>
         new() { Name = name, MountPath = path, ReadOnlyProperty = true };
 
     private static List<V1Volume> Volumes(ClusterLayout layout, string member)
     {
         List<V1Volume> volumes =
         [
-            Claim("data", ClusterLayout.VolumeNameOf(member)),
+            ClaimVolume("data", ClusterLayout.VolumeNameOf(member)),
             new V1Volume { Name = "tmp", EmptyDir = new V1EmptyDirVolumeSource() },
         ];
         string SecretOf(TlsPort port, string issued) =>
             layout.TlsState.Of(port).MountsBridge ? layout.BridgeSecretOf(port) : issued;
         if (layout.Spec.Storage.Log is not null)
-            volumes.Add(Claim("log", ClusterLayout.LogVolumeNameOf(member)));
+            volumes.Add(ClaimVolume("log", ClusterLayout.LogVolumeNameOf(member)));
         if (layout.HasClientTls)
-            volumes.Add(Certificates("client-tls", SecretOf(TlsPort.Client, layout.ClientTlsSecret)));
+            volumes.Add(SecretVolume("client-tls", SecretOf(TlsPort.Client, layout.ClientTlsSecret)));
         if (layout.HasPeerTls)
-            volumes.Add(Certificates("peer-tls", SecretOf(TlsPort.Peer, layout.PeerTlsSecret)));
+            volumes.Add(SecretVolume("peer-tls", SecretOf(TlsPort.Peer, layout.PeerTlsSecret)));
         if (layout.Spec.Auth?.Jwt is { } jwt)
-            volumes.Add(Certificates(JwtVolume, jwt.SecretName));
+            volumes.Add(SecretVolume(JwtVolume, jwt.SecretName));
         return volumes;
     }
 
-    private static V1Volume Claim(string name, string claim) =>
+    private static V1Volume ClaimVolume(string name, string claim) =>
         new() { Name = name, PersistentVolumeClaim = new V1PersistentVolumeClaimVolumeSource { ClaimName = claim } };
 
-    private static V1Volume Certificates(string name, string secret) => new()
+    private static V1Volume SecretVolume(string name, string secret) => new()
     {
         Name = name,
         Secret = new V1SecretVolumeSource { SecretName = secret, DefaultMode = 0x1A0 /* 0640 */ },
     };
 
-    /// <summary>Probes use the metrics port, which needs no certificate and carries no client traffic.</summary>
+    /// <summary>Builds an HTTP probe. Probes use the metrics port, because that port needs no certificate and carries
+    /// no client traffic.</summary>
     private static V1Probe Probe(string path, int period, int failures) => new()
     {
         HttpGet = new V1HTTPGetAction { Path = path, Port = "metrics" },
@@ -220,7 +242,7 @@ public static class MemberPod
         FailureThreshold = failures,
     };
 
-    private static void Add(IDictionary<string, string> to, IDictionary<string, string>? from)
+    private static void AddMissing(IDictionary<string, string> to, IDictionary<string, string>? from)
     {
         foreach ((string key, string value) in from ?? new Dictionary<string, string>())
             to.TryAdd(key, value);

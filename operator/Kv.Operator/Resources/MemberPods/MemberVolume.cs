@@ -5,23 +5,26 @@ using Kv.Operator.Clusters.Configuration;
 
 namespace Kv.Operator.Resources.MemberPods;
 
-/// <summary>Builds a member's PersistentVolumeClaim. It has no owner reference, so garbage collection never deletes it;
-/// the operator does, once that is safe.</summary>
+/// <summary>Builds a member's PersistentVolumeClaim. The claim has no owner reference, so Kubernetes' garbage
+/// collection never deletes the claim. The operator deletes the claim itself, once that is safe.</summary>
 public static class MemberVolume
 {
     private const string SyncOptions = "argocd.argoproj.io/sync-options";
     private const string CompareOptions = "argocd.argoproj.io/compare-options";
 
-    // If Argo CD tracks resources by the instance label, it takes a claim for a part of the application. The label
-    // stays, because backup tools select claims by it.
+    // These options keep Argo CD from pruning or deleting a claim, and from reporting the claim as out of sync. An Argo
+    // CD that tracks resources by the instance label mistakes the claim for a part of its application. The label cannot
+    // be dropped, because backup tools select claims by that label.
     private static readonly (string Key, string Option)[] ArgoOptions =
         [(SyncOptions, "Prune=false"), (SyncOptions, "Delete=false"), (CompareOptions, "IgnoreExtraneous")];
 
-    /// <summary>Whether Argo CD leaves the claim alone.</summary>
+    /// <summary>Whether the claim has all the annotations that tell Argo CD not to prune, delete or compare
+    /// it.</summary>
     public static bool IsProtected(V1PersistentVolumeClaim claim) =>
         Array.TrueForAll(ArgoOptions, each => OptionsOf(claim, each.Key).Contains(each.Option));
 
-    /// <summary>Adds the options for Argo CD, and keeps those that the claim already has.</summary>
+    /// <summary>Annotates the claim so that Argo CD does not prune or delete it. Any other Argo CD options that the
+    /// claim already has are kept.</summary>
     public static void Protect(V1PersistentVolumeClaim claim)
     {
         foreach ((string key, string option) in ArgoOptions)

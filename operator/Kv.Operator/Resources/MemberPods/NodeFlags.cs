@@ -14,8 +14,9 @@ internal static class NodeFlags
 
     private const string PeerUrlFlag = "--initial-advertise-peer-urls=";
 
-    /// <summary>The flags are the same in both modes that accept TLS and plain text, so that the step between those
-    /// needs no restart.</summary>
+    /// <summary>Returns a member's flags, without the bootstrap flags. While TLS is being turned on or off, a port
+    /// passes through two modes that accept both TLS and plain text. Both modes get the same flags, so that the step
+    /// between them needs no restart.</summary>
     public static IEnumerable<string> Of(ClusterLayout layout, string member)
     {
         (TlsState client, TlsState peer) = layout.TlsState;
@@ -45,7 +46,9 @@ internal static class NodeFlags
         ];
     }
 
-    /// <summary>A member is listed with one peer URL, which must match its flag if it forms a cluster.</summary>
+    /// <summary>Replaces the value of --initial-advertise-peer-urls with the member's one current peer URL, and returns
+    /// any other flag unchanged. The member list has one peer URL for each member, and a member that forms a cluster
+    /// must advertise exactly that URL.</summary>
     public static string WithCurrentPeerUrl(string flag, ClusterLayout layout, string member) =>
         flag.StartsWith(PeerUrlFlag, StringComparison.Ordinal) ? PeerUrlFlag + layout.PeerUrlOf(member) : flag;
 

@@ -18,25 +18,27 @@ internal static class NodeVariables
         if (layout.Spec.Env is not { Count: > 0 } given)
             yield break;
 
-        // These come first, because Kubernetes expands $(NAME) only for variables defined earlier.
+        // NODE_NAME and HOST_IP come before the user's variables, because Kubernetes expands $(NAME) only for variables
+        // that are defined earlier in the list.
         yield return FromField("NODE_NAME", "spec.nodeName");
         yield return FromField("HOST_IP", "status.hostIP");
         if (given.All(variable => variable.Name != ResourceAttributes))
             yield return new V1EnvVar { Name = ResourceAttributes, Value = Attributes(layout, member) };
         foreach (EnvVariable variable in given)
         {
-            bool isExtended = variable is { Name: ResourceAttributes, Value: not null };
+            bool extendsDefaultAttributes = variable is { Name: ResourceAttributes, Value: not null };
             yield return new V1EnvVar
             {
                 Name = variable.Name,
-                Value = isExtended ? $"{Attributes(layout, member)},{variable.Value}" : variable.Value,
+                Value = extendsDefaultAttributes ? $"{Attributes(layout, member)},{variable.Value}" : variable.Value,
                 ValueFrom = variable.ValueFrom is { } source ? FromSecret(source.SecretKeyRef) : null,
             };
         }
     }
 
-    /// <summary>Lets etcdctl run in the container without flags. It only uses files that the container already has.
-    /// etcdctl rejects a flag whose variable is set, so only the necessary variables are set.</summary>
+    /// <summary>Returns the variables that let a user run etcdctl in a member's container without TLS flags. The
+    /// variables name only files that the container already has. Only the necessary variables are set, because etcdctl
+    /// rejects a flag whose variable is also set.</summary>
     public static IEnumerable<V1EnvVar> ForEtcdctl(ClusterLayout layout, string member, string tlsFolder)
     {
         if (!layout.HasClientTls || layout.Tls?.Client is not { } tls)
@@ -48,13 +50,15 @@ internal static class NodeVariables
             yield return new V1EnvVar { Name = $"{Etcdctl}KEY", Value = $"{tlsFolder}/tls.key" };
         }
 
-        // Another issuer's certificate may not be valid for etcdctl's default address, 127.0.0.1.
+        // A certificate that the operator did not issue may not be valid for etcdctl's default address, 127.0.0.1, so
+        // etcdctl gets the member's own URL.
         if (tls.Issuer != CertificateIssuer.Operator)
             yield return new V1EnvVar { Name = $"{Etcdctl}ENDPOINTS", Value = layout.ClientUrlOf(member) };
     }
 
-    /// <summary>The part of a server's variables that every other container of the kv-node image gets. A field of the
-    /// pod is included only if a value refers to it.</summary>
+    /// <summary>Selects those of a member's variables that the other containers of the kv-node image also get, such as
+    /// init containers and Jobs. The variables for telemetry and etcdctl are left out. A variable that is filled from a
+    /// field of the pod is kept only if another variable's value refers to it.</summary>
     public static IEnumerable<V1EnvVar> ForTools(IEnumerable<V1EnvVar> ofServer)
     {
         V1EnvVar[] shared =
@@ -66,10 +70,15 @@ internal static class NodeVariables
             shared.Any(other => other.Value?.Contains($"$({each.Name})", StringComparison.Ordinal) == true));
     }
 
-    /// <summary>A variable of the spec, with the value that a running pod has for it.</summary>
-    public static EnvVariable AsRunning(EnvVariable given, V1EnvVar running) => given.Name == ResourceAttributes
-        ? given // The pod's value also names its member.
-        : new EnvVariable
+    /// <summary>Returns a variable of <c>spec.env</c> with the value that a running pod has for that variable.
+    /// </summary>
+    public static EnvVariable AsRunning(EnvVariable given, V1EnvVar running)
+    {
+        // The pod's resource attributes also name the pod's own member, so they cannot serve as a value of the spec.
+        if (given.Name == ResourceAttributes)
+            return given;
+
+        return new EnvVariable
         {
             Name = given.Name,
             Value = running.Value,
@@ -77,9 +86,11 @@ internal static class NodeVariables
                 ? new EnvSource { SecretKeyRef = { Name = secret.Name, Key = secret.Key } }
                 : null,
         };
+    }
 
-    // The names follow OpenTelemetry's semantic conventions for services and Kubernetes. For duplicates kv-node uses
-    // the last value, so the user's attributes override these.
+    // Builds the value of OTEL_RESOURCE_ATTRIBUTES. The attribute names follow OpenTelemetry's semantic conventions for
+    // services and Kubernetes. If a name appears twice, kv-node uses the last value, so the attributes that the user
+    // appends override these defaults.
     private static string Attributes(ClusterLayout layout, string member) => string.Join(
         ',',
         $"service.name={layout.Name}",

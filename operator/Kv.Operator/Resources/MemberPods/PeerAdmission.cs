@@ -3,17 +3,20 @@ using Kv.Operator.Clusters.Configuration;
 
 namespace Kv.Operator.Resources.MemberPods;
 
-/// <summary>Keeps clients off the peer port, even if the same CA signed their certificates. All members share one
-/// peer certificate, which is valid for each member's host name, so a member can require its own name of its peers.
-/// Unlike a common name, that name includes the namespace and does not depend on the issuer.</summary>
+/// <summary>Builds the flag that keeps clients off the peer port, even if the same CA signed the clients' certificates.
+/// All members share one peer certificate, which is valid for every member's host name. So each member can require that
+/// a peer's certificate is valid for the member's own host name. Unlike a common name, a host name includes the
+/// namespace and does not depend on the issuer.</summary>
 internal static class PeerAdmission
 {
     private const string Flag = "--peer-cert-allowed-hostname=";
 
-    /// <summary>The smallest cluster that keeps its quorum while a member restarts.</summary>
+    /// <summary>The size of the smallest cluster that keeps its quorum while a member restarts.</summary>
     private const int RollingSizeMin = 3;
 
-    /// <summary>The operator cannot know which certificates an adopted etcd's members present.</summary>
+    /// <summary>Whether the members must accept peers with any host name, because an existing etcd cluster is still
+    /// being adopted and the spec lists no allowed hosts. The operator cannot know which certificates the members of
+    /// that etcd cluster present.</summary>
     public static bool AdmitsUnknownEtcds(ClusterLayout layout) =>
         layout.Spec.Bootstrap?.FromEtcd is not null && layout.Cluster.Status?.Adoption?.AdoptedAt is null &&
         ExtraHosts(layout).Count == 0;
@@ -23,12 +26,15 @@ internal static class PeerAdmission
     public static string[] Flags(ClusterLayout layout, string member) =>
         IsWanted(layout) ? [Flag + string.Join(',', ExtraHosts(layout).Prepend(layout.HostOf(member)))] : [];
 
-    /// <summary>Whether the pod was created during an adoption, or by an operator that did not set the flag.</summary>
+    /// <summary>Whether the pod should have the flag that restricts its peers, but lacks the flag. That happens if the
+    /// pod was created during an adoption, or by an earlier operator that did not set the flag.</summary>
     public static bool IsMissingIn(ClusterLayout layout, V1Pod pod) =>
         IsWanted(layout) && !MemberPod.HasFlag(pod, Flag);
 
-    /// <summary>The flag is not part of the template hash: upgrading the operator must not interrupt a cluster of
-    /// one or two members. Their status asks the owner to restart them instead.</summary>
+    /// <summary>Whether the operator itself restarts the pods that lack the flag that restricts their peers. It does so
+    /// only with three or more members. The flag is not part of the template hash, because an upgrade of the operator
+    /// must not interrupt a cluster of one or two members. The status of such a cluster asks its owner to restart the
+    /// members instead.</summary>
     public static bool IsRolledOut(ClusterLayout layout) => layout.Spec.Replicas >= RollingSizeMin;
 
     private static bool IsWanted(ClusterLayout layout) => layout.HasPeerTls && !AdmitsUnknownEtcds(layout);

@@ -7,7 +7,7 @@ using Kv.Operator.Resources.Pods;
 
 namespace Kv.Operator.Resources.MemberPods;
 
-/// <summary>Adds spec.pod to a member's pod.</summary>
+/// <summary>Adds the user's extra flags, containers, volumes and mounts from spec.pod to a member's pod.</summary>
 internal static class PodExtras
 {
     /// <exception cref="JsonException">A part of spec.pod is invalid.</exception>
@@ -23,27 +23,33 @@ internal static class PodExtras
         pod.Volumes = [.. pod.Volumes!, .. Read<V1Volume>(extras.Volumes)];
     }
 
-    /// <summary>Checks spec.pod for errors that the API server cannot detect. Returns null if there are none.</summary>
+    /// <summary>Checks spec.pod for problems that the API server cannot detect. Returns a message about the first
+    /// problem, or null if there is no problem.</summary>
     public static string? ProblemOf(ClusterLayout layout)
     {
         if (layout.Spec.Pod is not { } extras)
             return null;
-        string part = "spec.pod.securityContext";
+        string partBeingParsed = "spec.pod.securityContext";
         try
         {
             _ = RestrictedProfile.OfPod(layout.Spec);
-            part = "A container, volume or mount in spec.pod";
+            partBeingParsed = "A container, volume or mount in spec.pod";
             IEnumerable<V1Container> containers =
                 Read<V1Container>(extras.Containers).Concat(Read<V1Container>(extras.InitContainers));
             List<V1Volume> volumes = Read<V1Volume>(extras.Volumes);
-            return ProblemOfNames("container", containers.Select(each => each.Name), Reserved.Containers)
-                ?? ProblemOfNames("volume", volumes.Select(each => each.Name), Reserved.Volumes)
-                ?? Read<V1VolumeMount>(extras.VolumeMounts).Select(ProblemOf).FirstOrDefault(each => each is not null)
+            if (ProblemOfNames("container", containers.Select(each => each.Name), Reserved.Containers) is { } container)
+                return container;
+            if (ProblemOfNames("volume", volumes.Select(each => each.Name), Reserved.Volumes) is { } volume)
+                return volume;
+
+            List<V1VolumeMount> mounts = Read<V1VolumeMount>(extras.VolumeMounts);
+            string? mountProblem = mounts.Select(ProblemOf).FirstOrDefault(each => each is not null);
+            return mountProblem
                 ?? extras.Flags?.Select(flag => ProblemOf(layout, flag)).FirstOrDefault(each => each is not null);
         }
         catch (JsonException exception)
         {
-            return $"{part} is not valid: {exception.Message}";
+            return $"{partBeingParsed} is not valid: {exception.Message}";
         }
     }
 
@@ -55,12 +61,14 @@ internal static class PodExtras
             ? $"spec.pod has a {kind} named {taken}, which is one of the operator's. Choose another name."
             : null;
 
-    // A member would start empty on top of such a mount, and write to a volume that is not kept.
+    // Returns a message if the user's mount is at or below the member's data or log folder, and otherwise null. Such a
+    // mount would hide the data, so the member would start empty and write to a volume that is not kept.
     private static string? ProblemOf(V1VolumeMount mount)
     {
         string path = Path.GetFullPath(mount.MountPath ?? "", "/").TrimEnd('/') + "/";
-        return new[] { MemberPod.DataFolder, MemberPod.LogFolder }
-            .Any(folder => path.StartsWith(folder + "/", StringComparison.Ordinal))
+        bool hidesData = new[] { MemberPod.DataFolder, MemberPod.LogFolder }
+            .Any(folder => path.StartsWith(folder + "/", StringComparison.Ordinal));
+        return hidesData
             ? $"spec.pod.volumeMounts would hide the member's data at {mount.MountPath}. Choose another path."
             : null;
     }
@@ -68,9 +76,9 @@ internal static class PodExtras
     private static string? ProblemOf(ClusterLayout layout, string flag)
     {
         string name = flag.TrimStart('-').Split('=')[0];
-        bool isOwn = IsReserved(flag) ||
+        bool isForbidden = IsReserved(flag) ||
             NodeFlags.Of(layout, "member").Any(own => own.StartsWith($"--{name}=", StringComparison.Ordinal));
-        return isOwn
+        return isForbidden
             ? $"spec.pod.flags cannot have --{name}, because the operator sets it or it endangers the data."
             : null;
     }

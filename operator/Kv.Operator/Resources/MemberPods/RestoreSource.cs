@@ -4,33 +4,38 @@ using Kv.Operator.Resources.Pods;
 namespace Kv.Operator.Resources.MemberPods;
 
 /// <summary>The settings with which the restore container reads a snapshot.</summary>
-/// <param name="Url">The snapshot, or a cluster's folder if it ends with a slash.</param>
-/// <param name="BumpRevision">The amount added to the revision.</param>
+/// <param name="Url">The URL of the snapshot file, or of a cluster's folder if the URL ends with a slash.</param>
+/// <param name="BumpRevision">The amount that the restore adds to the snapshot's revision.</param>
 public sealed record RestoreSource(string Url, StoreAccess Access, long BumpRevision)
 {
-    /// <summary>The key of the identity Secret.</summary>
+    /// <summary>The key under which the identity Secret stores the private key that decrypts backups.</summary>
     public const string IdentityKey = "identity";
 
-    /// <summary>The SHA-256 recorded when the snapshot was taken; null if unknown.</summary>
+    /// <summary>The file's SHA-256, as recorded when the snapshot was taken, or null if the hash is unknown.</summary>
     public string? Sha256 { get; init; }
 
-    /// <summary>See <see cref="RevisionFloor"/>; 0 for none. It takes the place of the bump if it is higher than the
-    /// source's revision.</summary>
+    /// <summary>The lowest revision with which the restored cluster may begin (see <see cref="RevisionFloor"/>), or 0
+    /// if there is no such minimum. If this revision is higher than the source's revision, the restore uses it instead
+    /// of adding <see cref="BumpRevision"/>.</summary>
     public long NewRevision { get; init; }
 
-    /// <summary>How far the snapshot's revision was ahead of the clock; 0 if it was not, or is not known.</summary>
+    /// <summary>How far the snapshot's revision was ahead of the revision that <see cref="RevisionFloor"/> derives from
+    /// the time of the snapshot. The value is 0 if the snapshot was not ahead, or if its lead is unknown.</summary>
     public long RevisionLead { get; init; }
 
-    /// <summary>Limits the search in a folder to one cluster's snapshots.</summary>
+    /// <summary>The ID of the cluster whose snapshots the restore looks for in a folder, or null if the search is not
+    /// limited to one cluster.</summary>
     public string? ClusterId { get; init; }
 
-    /// <summary>The Secret that may hold the private key; null if the snapshot is known to be plain.</summary>
+    /// <summary>The name of the Secret that may hold the private key for decrypting the snapshot, or null if the
+    /// snapshot is known to be unencrypted.</summary>
     public string? IdentitySecret { get; init; }
 
     /// <summary>The moment to restore if the URL is an archive's folder; otherwise null.</summary>
     public ArchiveTarget? Archive { get; init; }
 
-    /// <summary>The time as of which a versioned bucket is read; null for its present files.</summary>
+    /// <summary>The past time whose file versions are read from a versioned bucket, or null to read the bucket's
+    /// current files.</summary>
     public string? BucketAsOf { get; init; }
 
     public bool IsFolder => Url.EndsWith('/');

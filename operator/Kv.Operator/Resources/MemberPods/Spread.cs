@@ -53,17 +53,20 @@ internal static class Spread
             ];
     }
 
-    /// <summary>Keeps a new member away from crowded nodes and zones. This is not part of the
-    /// template, so it makes no pod outdated, and ends with the pod.</summary>
+    /// <summary>Adds a node affinity that keeps a new member's pod away from the given crowded nodes and zones, unless
+    /// the pod already has a node affinity. The rule is not part of the hashed template, so it makes no pod outdated,
+    /// and the member's next pod does not inherit it.</summary>
     public static void Avoid(V1Pod pod, AvoidedPlaces places)
     {
-        // A term without any requirement would match no node at all.
+        // If there is nothing to avoid, no rule is added, because a node selector term without any requirement would
+        // match no node at all.
         if (places is { Nodes: "", Zones: "" } || pod.Spec.Affinity?.NodeAffinity is not null)
             return;
         static V1NodeSelectorRequirement NotIn(string key, params string[] values) =>
             new() { Key = key, OperatorProperty = "NotIn", Values = values };
 
-        // A field requirement takes exactly one value.
+        // Each node gets a requirement of its own, because Kubernetes allows exactly one value in a requirement on a
+        // field.
         string[] nodes = places.Nodes.Split(',', StringSplitOptions.RemoveEmptyEntries);
         var term = new V1NodeSelectorTerm
         {
@@ -76,8 +79,8 @@ internal static class Spread
         };
     }
 
-    /// <summary>Requires a node without members, apart from the admitted ones, unless the pod has such a rule.
-    /// </summary>
+    /// <summary>Adds an anti-affinity that keeps the pod off every node that runs a member, except the members named in
+    /// <paramref name="admitted"/>. A pod that already has a required anti-affinity is left as it is.</summary>
     public static void AvoidMembers(V1Pod pod, ClusterLayout layout, string[] admitted)
     {
         V1LabelSelector others = Members(layout);
@@ -87,8 +90,9 @@ internal static class Spread
             [new V1PodAffinityTerm { LabelSelector = others, TopologyKey = HostKey }];
     }
 
-    /// <summary>Lets a new member take the node or zone of one that is leaving. Anti-affinity works in both directions,
-    /// so each pod also admits the one that is labelled as its own replacement.</summary>
+    /// <summary>Makes the pod's spreading rules ignore the members that are leaving, so that a new member can take the
+    /// node or zone of a leaving member. Kubernetes also applies the anti-affinity of the pods that already run, so
+    /// each pod's rule makes an exception for a pod that is labelled as its replacement.</summary>
     public static void Overlook(V1Pod pod, ClusterLayout layout, string[] leaving)
     {
         static V1LabelSelectorRequirement NotIn(string key, params string[] values) =>
@@ -96,22 +100,25 @@ internal static class Spread
         V1LabelSelectorRequirement[] staying = leaving.Length == 0 ? [] : [NotIn(Names.Member, leaving)];
         if (pod.Spec.TopologySpreadConstraints is [{ } zones] && staying.Length > 0)
             zones.LabelSelector.MatchExpressions = staying;
-        if (OwnNodeRule(pod, layout) is not { } rule)
+        if (SeparateNodesRule(pod, layout) is not { } rule)
             return;
         rule.LabelSelector.MatchExpressions = [.. staying, NotIn(Replaces, pod.Name())];
         pod.SetLabel(Replaces, leaving.FirstOrDefault());
     }
 
-    /// <summary>Drops the rules that could only keep a member from a volume that is tied to its zone or node.</summary>
+    /// <summary>Loosens the spreading rules of a pod whose volume is tied to a zone or a node. The pod can run nowhere
+    /// else, so those rules could only keep the pod from being scheduled.</summary>
     public static void Relax(V1Pod pod, ClusterLayout layout, bool isTiedToNode)
     {
         if (pod.Spec.TopologySpreadConstraints is [{ } zones])
             zones.WhenUnsatisfiable = "ScheduleAnyway";
-        if (isTiedToNode && OwnNodeRule(pod, layout) is not null)
+        if (isTiedToNode && SeparateNodesRule(pod, layout) is not null)
             pod.Spec.Affinity.PodAntiAffinity = null;
     }
 
-    private static V1PodAffinityTerm? OwnNodeRule(V1Pod pod, ClusterLayout layout) =>
+    /// <summary>Returns the operator's anti-affinity term that requires a separate node for each member. Returns null
+    /// if the pod has no such term, or if the user has supplied the affinity.</summary>
+    private static V1PodAffinityTerm? SeparateNodesRule(V1Pod pod, ClusterLayout layout) =>
         layout.Spec.Scheduling?.Affinity is null
             ? pod.Spec.Affinity?.PodAntiAffinity?.RequiredDuringSchedulingIgnoredDuringExecution?[0]
             : null;

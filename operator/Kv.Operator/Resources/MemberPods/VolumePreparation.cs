@@ -8,8 +8,9 @@ using Kv.Operator.Resources.Pods;
 
 namespace Kv.Operator.Resources.MemberPods;
 
-/// <summary>Builds the init containers that prepare a member's volume, using the kv-node image. They are idempotent, so
-/// the pod can restart safely. On failure, their last log line appears in the cluster's status.</summary>
+/// <summary>Builds the init containers that prepare a member's volume, using the kv-node image. The containers are
+/// idempotent, so the pod can restart safely. If a container fails, its last log line appears in the cluster's
+/// status.</summary>
 public static class VolumePreparation
 {
     public const string DetachContainer = "detach";
@@ -18,20 +19,22 @@ public static class VolumePreparation
     private const string MessageFile = "/dev/termination-log";
     private const string SnapshotVolume = "snapshot";
     private const string SnapshotFolder = "/snapshot";
-    private const string UsualLog = $"{MemberPod.DataDirectory}/member/wal";
+    private const string DefaultLogDirectory = $"{MemberPod.DataDirectory}/member/wal";
 
     /// <summary>The URL of an object in a bucket, or of a file in the mounted snapshot claim.</summary>
     public static string UrlOf(StoreAccess access, string key) =>
         (access.Root ?? $"file://{SnapshotFolder}/") + Escape(key);
 
-    /// <summary>The command that restores a member's data directory from a snapshot or an archive.</summary>
+    /// <summary>Returns the kv-node arguments that restore a member's data directory from a snapshot or an
+    /// archive.</summary>
     public static List<string> RestoreArguments(ClusterLayout layout, string member, RestoreSource source)
     {
+        bool searchesFolder = source is { IsFolder: true, Archive: null };
         List<string> arguments =
         [
             source.Archive is null ? "snapshot" : "archive",
             "restore",
-            source is { IsFolder: true, Archive: null } ? $"--newest-in={source.Url}" : $"--from={source.Url}",
+            searchesFolder ? $"--newest-in={source.Url}" : $"--from={source.Url}",
             .. source.Archive?.Flags() ?? [],
             .. MemberFlags(layout, member),
         ];
@@ -46,13 +49,15 @@ public static class VolumePreparation
         if (source.ClusterId is { } id)
             arguments.Add($"--cluster-id={id}");
 
-        // The image of an earlier release rejects this flag. It would ignore a variable, and restore the wrong files.
+        // The time is passed as a flag on purpose, so that the image of an earlier release fails on it. Such an image
+        // would ignore an environment variable, and would then restore the wrong versions of the files.
         if (source.BucketAsOf is { } time)
             arguments.Add($"--bucket-as-of={time}");
         return [.. arguments, .. source.Access.Flags()];
     }
 
-    /// <summary>Restores the first member's data directory before the member starts.</summary>
+    /// <summary>Adds the init container that restores the data directory of a cluster's first member before that member
+    /// starts.</summary>
     public static void Restore(V1Pod pod, ClusterLayout layout, string member, RestoreSource source)
     {
         V1Container container = Add(pod, "restore", RestoreArguments(layout, member, source));
@@ -60,22 +65,31 @@ public static class VolumePreparation
         PlaceLog(pod);
     }
 
-    /// <summary>Turns a standby's data into that of the first member. It needs no access to the archive.</summary>
+    /// <summary>Adds the init container that turns the data which a standby has replayed into the data of the promoted
+    /// cluster's first member. The container needs no access to the archive.</summary>
     public static void Promote(V1Pod pod, ClusterLayout layout, RecoveryRecord recovery)
     {
-        string[] how = recovery.Seal is { } seal
+        string[] modeFlags = recovery.Seal is { } seal
             ? [$"--seal={seal}"]
             : ["--force", $"--bump-revision={SnapshotSource.DefaultBump}", "--mark-compacted"];
         string[] command =
-            ["archive", "promote", .. how, .. MemberFlags(layout, recovery.Member), $"--message-file={MessageFile}"];
-        V1Container step = Add(pod, PromoteContainer, [.. command]);
-        V1EnvVar[] ofSwitchover = recovery.Seal is null ? [] : SwitchoverVariables(layout);
-        step.Env = [.. step.Env!, .. RootLogin(layout), .. FloorOf(recovery.NewRevision), .. ofSwitchover];
+        [
+            "archive",
+            "promote",
+            .. modeFlags,
+            .. MemberFlags(layout, recovery.Member),
+            $"--message-file={MessageFile}",
+        ];
+        V1Container container = Add(pod, PromoteContainer, [.. command]);
+        V1EnvVar[] switchoverVariables = recovery.Seal is null ? [] : SwitchoverVariables(layout);
+        V1EnvVar[] revisionFloor = RevisionFloorVariables(recovery.NewRevision);
+        container.Env = [.. container.Env!, .. RootLogin(layout), .. revisionFloor, .. switchoverVariables];
         PlaceLog(pod);
     }
 
-    /// <summary>Gives a tool's pod the volumes of a member that is not running. The log claim may stay empty, but is
-    /// mounted so that it binds in the same node or zone as the data claim.</summary>
+    /// <summary>Mounts the volumes of a member that is not running into a helper pod, such as that of a restore Job.
+    /// The pod may write nothing to the log claim, but mounts it anyway, so that the log claim binds in the same node
+    /// or zone as the data claim.</summary>
     public static void Mount(V1PodSpec pod, ClusterLayout layout, string member)
     {
         MountClaim("data", ClusterLayout.VolumeNameOf(member), MemberPod.DataFolder);
@@ -89,22 +103,29 @@ public static class VolumePreparation
         }
     }
 
-    /// <summary>A restore writes the log beside the database. This moves it to its own volume, if there is one.
-    /// </summary>
+    /// <summary>If the member has a separate volume for its write-ahead log, adds an init container that moves the log
+    /// there. The move is needed because a restore writes the log beside the database.</summary>
     public static void PlaceLog(V1Pod pod)
     {
         if (HasLogVolume(pod))
-            Add(pod, "place-log", ["copy", "--move", $"--data-dir={UsualLog}", $"--to={MemberPod.LogDirectory}"]);
+        {
+            Add(
+                pod,
+                "place-log",
+                ["copy", "--move", $"--data-dir={DefaultLogDirectory}", $"--to={MemberPod.LogDirectory}"]);
+        }
     }
 
-    /// <summary>Gives the container that restores the variables, the identity and the claim that it needs.</summary>
+    /// <summary>Gives a restore container what it needs to read the backup: the credentials, the private key for
+    /// decryption, and the mount of the snapshot claim if the backup is on a claim. The container also gets the root
+    /// login and the lowest revision for the restored data.</summary>
     public static void AddSource(
         V1ObjectMeta metadata, V1PodSpec pod, V1Container container, ClusterLayout layout, RestoreSource source)
     {
         container.Env = [.. container.Env!, .. source.Access.Variables()];
         if (source.IdentitySecret is { } identity)
             container.Env.Add(StoreAccess.FromSecret("AGE_IDENTITY", identity, RestoreSource.IdentityKey));
-        container.Env = [.. container.Env, .. RootLogin(layout), .. FloorOf(source.NewRevision)];
+        container.Env = [.. container.Env, .. RootLogin(layout), .. RevisionFloorVariables(source.NewRevision)];
         source.Access.Label(metadata);
         if (source.Access.Claim is { } claim)
         {
@@ -118,8 +139,10 @@ public static class VolumePreparation
         }
     }
 
-    /// <summary>Turns the copied data of another cluster's member into that of a new cluster's first member.</summary>
-    /// <param name="occasion">Makes the ID new even if the same KvCluster formed the cluster that was copied.</param>
+    /// <summary>Adds the init container that turns data which was copied from another cluster's member into the data of
+    /// a new cluster's first member.</summary>
+    /// <param name="occasion">A text that becomes part of the cluster token, so that the new cluster gets a new ID even
+    /// if the same KvCluster formed the cluster that was copied.</param>
     public static void Detach(V1Pod pod, ClusterLayout layout, string member, string occasion, long newRevision = 0)
     {
         V1Container container = Add(
@@ -133,10 +156,11 @@ public static class VolumePreparation
                 $"--initial-cluster-token={layout.Uid}-{occasion}",
                 $"--initial-advertise-peer-urls={layout.PeerUrlOf(member)}",
             ]);
-        container.Env = [.. container.Env!, .. RootLogin(layout), .. FloorOf(newRevision)];
+        container.Env = [.. container.Env!, .. RootLogin(layout), .. RevisionFloorVariables(newRevision)];
     }
 
-    /// <summary>Backs up a member's data before it starts with --force-new-cluster.</summary>
+    /// <summary>Adds the init containers that copy a surviving member's data to a backup folder on its volume, before a
+    /// recovery starts the member with --force-new-cluster.</summary>
     public static void Keep(V1Pod pod, RecoveryRecord recovery)
     {
         string number = recovery.Number.ToString(CultureInfo.InvariantCulture);
@@ -146,17 +170,18 @@ public static class VolumePreparation
             Add(pod, "keep-log", ["copy", $"--data-dir={MemberPod.LogDirectory}", $"--to={copy}-wal"]);
         pod.SetAnnotation(Names.Recovery, number);
         V1Container node = pod.Spec.Containers![0];
-        node.Env = [.. node.Env!, .. FloorOf(recovery.NewRevision)];
+        node.Env = [.. node.Env!, .. RevisionFloorVariables(recovery.NewRevision)];
     }
 
-    /// <summary>The flags with which a tool finds the member's files.</summary>
+    /// <summary>Returns the flags that tell a kv-node subcommand where the member's database and log are.</summary>
     internal static string[] DirectoryFlags(V1Pod pod) => DirectoryFlags(HasLogVolume(pod));
 
     internal static string[] DirectoryFlags(bool hasLogVolume) => hasLogVolume
         ? [$"--data-dir={MemberPod.DataDirectory}", $"--wal-dir={MemberPod.LogDirectory}"]
         : [$"--data-dir={MemberPod.DataDirectory}"];
 
-    /// <summary>A container based on the pod's kv-node container, without the server-only settings.</summary>
+    /// <summary>Builds a container that runs a kv-node subcommand. The container copies the image, resources and data
+    /// mounts of the pod's kv-node container, but not the settings that only a server needs.</summary>
     internal static V1Container Tool(V1Pod pod, string name, List<string> arguments)
     {
         V1Container node = pod.Spec.Containers![0];
@@ -184,25 +209,30 @@ public static class VolumePreparation
         $"--initial-advertise-peer-urls={layout.PeerUrlOf(member)}",
     ];
 
-    /// <summary>The users in restored data may not include the operator's, or may have an older password.</summary>
+    /// <summary>Returns the variables with which a restore writes the operator's root login into the restored data.
+    /// That data may lack the operator's user, or may have an older password. Returns no variables if the operator does
+    /// not manage authentication.</summary>
     private static V1EnvVar[] RootLogin(ClusterLayout layout) =>
         layout.IsAuthManaged && LoginSecret.OfOperator(layout) is { } login
             ? login.Variables("KV_RESTORE_ROOT_USER", "KV_RESTORE_ROOT_PASSWORD", isOptional: false)
             : [];
 
-    /// <summary>These are not flags, because the image of an earlier release would reject those.</summary>
+    /// <summary>Returns the settings with which a switchover starts the promoted member: writes stay blocked at first,
+    /// and leases get time for their clients to move. The settings are environment variables, because the image of an
+    /// earlier release would reject unknown flags.</summary>
     private static V1EnvVar[] SwitchoverVariables(ClusterLayout layout) =>
     [
         new() { Name = "KV_PROMOTE_SEALED", Value = "true" },
         new() { Name = "KV_PROMOTE_LEASE_WAIT", Value = $"{layout.LeaseWaitSeconds}s" },
     ];
 
-    private static V1EnvVar[] FloorOf(long revision) => revision > 0
+    private static V1EnvVar[] RevisionFloorVariables(long revision) => revision > 0
         ? [new V1EnvVar { Name = RevisionFloor.Variable, Value = revision.ToString(CultureInfo.InvariantCulture) }]
         : [];
 
     private static bool HasLogVolume(V1Pod pod) => pod.Spec.Volumes!.Any(volume => volume.Name == "log");
 
+    /// <summary>Appends an init container that runs kv-node with the arguments, and returns that container.</summary>
     private static V1Container Add(V1Pod pod, string name, List<string> arguments)
     {
         V1Container container = Tool(pod, name, arguments);

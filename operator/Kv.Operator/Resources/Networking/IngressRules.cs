@@ -7,7 +7,8 @@ namespace Kv.Operator.Resources.Networking;
 /// <summary>The rules of a cluster's NetworkPolicy, one for each port.</summary>
 internal static class IngressRules
 {
-    /// <summary>The chart sets this label on the operator's pods, whatever the release is called.</summary>
+    /// <summary>The Helm chart sets this label on the operator's pods, so that a NetworkPolicy can select them whatever
+    /// the Helm release is called.</summary>
     public const string OperatorLabel = "kvoperator.io/operator";
 
     public const string SnapshotAppName = "kv-snapshot";

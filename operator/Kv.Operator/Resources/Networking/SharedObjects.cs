@@ -8,8 +8,8 @@ namespace Kv.Operator.Resources.Networking;
 /// <summary>Builds a cluster's Services, PodDisruptionBudget and NetworkPolicy.</summary>
 public static class SharedObjects
 {
-    /// <summary>The headless Service that gives each pod its DNS name. It includes unready pods, because members must
-    /// find each other during startup.</summary>
+    /// <summary>Builds the headless Service that gives each member's pod its DNS name. The Service includes unready
+    /// pods, because members must find each other during startup.</summary>
     public static V1Service PeerService(ClusterLayout layout) => new()
     {
         Metadata = layout.OwnedMetadata(layout.PeerService),
@@ -27,7 +27,8 @@ public static class SharedObjects
         },
     };
 
-    /// <summary>Selects only ready voters, because learners reject client requests.</summary>
+    /// <summary>Builds the Service for clients. The Service selects only the ready pods of voting members, because
+    /// learners reject client requests.</summary>
     public static V1Service ClientService(ClusterLayout layout)
     {
         V1ObjectMeta metadata = layout.OwnedMetadata(layout.ClientService);
@@ -49,13 +50,13 @@ public static class SharedObjects
         };
     }
 
-    /// <summary>Protects a quorum of the current or the desired number of voters, whichever is larger, so that the
-    /// budget does not loosen during scaling.</summary>
+    /// <summary>Builds the PodDisruptionBudget. The budget keeps a quorum available, computed from the current or the
+    /// desired number of voters, whichever is larger, so that the budget does not loosen during scaling.</summary>
     /// <param name="isPinned">Whether evicting the only member could lose its data.</param>
     public static V1PodDisruptionBudget Budget(ClusterLayout layout, int voters, bool isPinned = false)
     {
         int size = Math.Max(voters, layout.Spec.Replicas);
-        bool mayEndLast = size == 1 && !isPinned &&
+        bool mayEvictOnlyMember = size == 1 && !isPinned &&
             (layout.Spec.Disruption ?? new DisruptionSpec()).AllowSingleMemberEviction;
         Dictionary<string, string> selector = layout.Selector();
         selector[Names.Serving] = "true";
@@ -64,7 +65,7 @@ public static class SharedObjects
             Metadata = layout.OwnedMetadata(layout.Name),
             Spec = new V1PodDisruptionBudgetSpec
             {
-                MinAvailable = mayEndLast ? 0 : new Quorum(size, size).Size,
+                MinAvailable = mayEvictOnlyMember ? 0 : new Quorum(size, size).Size,
                 Selector = new V1LabelSelector { MatchLabels = selector },
 
                 // An unhealthy member does not contribute to the quorum, so it must not block a node drain,
@@ -74,7 +75,8 @@ public static class SharedObjects
         };
     }
 
-    /// <summary>Restricts the peer port, and the other ports if the spec lists their sources.</summary>
+    /// <summary>Builds the cluster's NetworkPolicy. The policy always restricts the peer port. The client and metrics
+    /// ports are restricted only if the spec lists the sources that may reach them.</summary>
     public static V1NetworkPolicy NetworkPolicy(ClusterLayout layout) => new()
     {
         Metadata = layout.OwnedMetadata(layout.Name),

@@ -9,9 +9,9 @@ using Kv.Operator.Resources.Pods;
 
 namespace Kv.Operator.Resources.ToolPods;
 
-/// <summary>The pod that reads a restored volume without starting a member on it. It has the member's name and
-/// placement, and returns its result in its termination message. See <see cref="Clusters.Planning.Rules.CopyRules"/>
-/// for the whole procedure.</summary>
+/// <summary>Builds the pod that inspects a restored volume without starting a member on the volume, and reads that
+/// pod's result. The pod has the member's name and placement, and returns its result in its termination message. See
+/// <see cref="Clusters.Planning.Rules.CopyRules"/> for the whole procedure.</summary>
 public static class InspectionPod
 {
     private const string ResultFile = "/dev/termination-log";
@@ -33,7 +33,7 @@ public static class InspectionPod
         return ToolPod.WithRules(pod, layout);
     }
 
-    /// <returns>Null if this is not an inspection pod.</returns>
+    /// <returns>The progress or the result of the inspection, or null if the pod is not an inspection pod.</returns>
     public static VolumeInspection? Read(V1Pod pod, ClusterLayout layout)
     {
         if (pod.GetAnnotation(Names.Inspects) is not { } claimUid)
@@ -52,7 +52,8 @@ public static class InspectionPod
             : pending with { Failure = "its result cannot be read" };
     }
 
-    /// <summary>Reads the output of <c>data inspect</c>; null if it is something else.</summary>
+    /// <summary>Parses the JSON that <c>kv-node data inspect</c> prints. Returns null if the output does not have the
+    /// expected form.</summary>
     public static VolumeContents? Parse(string? output, ClusterLayout layout, string member)
     {
         try
@@ -71,17 +72,23 @@ public static class InspectionPod
             return new VolumeContents { Problem = "it is empty" };
         if ((string?)result["damaged"] is { } cause)
             return new VolumeContents { Problem = cause };
+
+        string clusterId = (string?)result["clusterId"] ?? throw new FormatException("The cluster ID is missing.");
         return new VolumeContents
         {
-            ClusterId = (string?)result["clusterId"] ?? throw new FormatException("The cluster ID is missing."),
-            Term = (ulong?)result["term"] ?? 0,
-            Index = (ulong?)result["index"] ?? 0,
-            Revision = (long?)result["revision"] ?? 0,
-            RaisesRevision = (bool?)result["raisesRevision"] ?? false,
-            Voters = (int?)result["voters"] ?? 0,
-            IsLearner = (bool?)result["isLearner"] ?? false,
+            ClusterId = clusterId,
+            Term = ValueOrDefault<ulong>(result, "term"),
+            Index = ValueOrDefault<ulong>(result, "index"),
+            Revision = ValueOrDefault<long>(result, "revision"),
+            RaisesRevision = ValueOrDefault<bool>(result, "raisesRevision"),
+            Voters = ValueOrDefault<int>(result, "voters"),
+            IsLearner = ValueOrDefault<bool>(result, "isLearner"),
             HasOwnAddress = result["peerUrls"]?.AsArray()
                 .Any(url => layout.MemberAt((string?)url ?? "") == member) == true,
         };
     }
+
+    /// <summary>Returns the value of a JSON field, or zero or false if the field is missing.</summary>
+    private static T ValueOrDefault<T>(JsonNode result, string field)
+        where T : struct => result[field]?.GetValue<T>() ?? default;
 }

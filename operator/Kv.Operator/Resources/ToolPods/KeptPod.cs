@@ -3,16 +3,17 @@ using Kv.Operator.Clusters.Model;
 
 namespace Kv.Operator.Resources.ToolPods;
 
-/// <summary>The state of a long-lived tool after a pass of <see cref="ToolPodKeeper"/>.</summary>
+/// <summary>The pods of a long-running helper, such as the archiver or the standby, after a pass of
+/// <see cref="ToolPodKeeper"/>.</summary>
 internal sealed record KeptPod
 {
-    /// <summary>The pod with the wanted settings; null if there is none yet.</summary>
+    /// <summary>The pod that has the wanted settings, or null if there is no such pod yet.</summary>
     public V1Pod? Current { get; init; }
 
-    /// <summary>A working pod with earlier settings. It stays until the feature has seen the current one work.
-    /// </summary>
+    /// <summary>A working pod with earlier settings, or null if there is none. The caller deletes this pod once it has
+    /// seen the pod with the wanted settings work.</summary>
     public V1Pod? Predecessor { get; init; }
 
-    /// <summary>Why no pod runs with the wanted settings, if that is known.</summary>
+    /// <summary>Why no pod runs with the wanted settings, or null if no problem is known.</summary>
     public Assessment? Problem { get; init; }
 }

@@ -11,10 +11,11 @@ using Kv.Operator.Resources.Pods;
 
 namespace Kv.Operator.Resources.ToolPods;
 
-/// <summary>Builds the pods that run beside the members: those of all Jobs, the archiver, the standby and the
-/// trials. The plugin's Jobs copy the archiver's pod, and a tool on a member's volume copies that member's. All of
-/// them follow <see cref="ToolPodRules"/>.</summary>
-/// <remarks>Such a pod runs the kv-node image on a node that could run a member, and meets the restricted Pod Security
+/// <summary>Builds the tool pods, which are the helper pods that run beside the members: the pods of all Jobs, the
+/// archiver, the standby, and the trial pods that test whether a standby could be promoted. The plugin's Jobs instead
+/// copy the archiver's pod, and a tool that works on a member's volume copies that member's pod. All of these pods
+/// follow <see cref="ToolPodRules"/>.</summary>
+/// <remarks>A tool pod runs the kv-node image on a node that could run a member, and meets the restricted Pod Security
 /// Standard.</remarks>
 internal static class ToolPod
 {
@@ -22,13 +23,14 @@ internal static class ToolPod
     public const string MessageFile = "/dev/termination-log";
     public const string ScratchFolder = "/tmp";
 
-    // 4 MiB, in hexadecimal as the .NET runtime expects. By default generation 0 can grow to the size of the largest
-    // CPU cache, which wastes memory on a tool's short-lived allocations.
+    // The limit for generation 0 of a tool's garbage collector: 4 MiB, in hexadecimal as the .NET runtime expects. By
+    // default generation 0 can grow to the size of the largest CPU cache, which wastes memory on a tool's short-lived
+    // allocations.
     private const string YoungGenerationMaxBytes = "400000";
 
-    /// <param name="label">The label by which its owner finds it.</param>
+    /// <param name="label">The label by which the operator later finds the pod.</param>
     /// <param name="serviceAccount">Null to use the service account of the cluster's snapshot Jobs.</param>
-    /// <returns>A pod that runs once, and has no command yet.</returns>
+    /// <returns>The template of a pod that is never restarted, and whose container has no command yet.</returns>
     public static V1PodTemplateSpec Template(ClusterLayout layout, ToolLabel label, string? serviceAccount)
     {
         layout = layout.Working;
@@ -43,7 +45,8 @@ internal static class ToolPod
         return WithRules(template, layout);
     }
 
-    /// <summary>A copy of a pod or a template that follows <see cref="ToolPodRules"/>.</summary>
+    /// <summary>Returns a copy of a pod or a pod template, to which <see cref="ToolPodRules"/> have been
+    /// applied.</summary>
     public static TPod WithRules<TPod>(TPod pod, ClusterLayout layout)
     {
         JsonNode json = KubernetesJson.SerializeToNode(pod);
@@ -51,8 +54,8 @@ internal static class ToolPod
         return KubernetesJson.Deserialize<TPod>(json.ToJsonString());
     }
 
-    /// <summary>Makes the pod run until it is deleted, with a port on which the operator asks for its status.
-    /// </summary>
+    /// <summary>Changes the template so that the pod's container restarts until the pod is deleted, and adds the port
+    /// on which the operator asks the container for its status.</summary>
     public static void MakeLongLived(V1PodTemplateSpec template, string containerName)
     {
         template.Spec.RestartPolicy = "Always";
@@ -63,8 +66,10 @@ internal static class ToolPod
             container.Env.Add(NodeVariables.FromField("POD_IP", "status.podIP"));
     }
 
-    /// <summary>A pod that the cluster owns, without a Job and without a name.</summary>
-    /// <param name="readAtStart">Whatever else must replace the pod when it changes.</param>
+    /// <summary>Turns a template into a pod that the KvCluster owns directly, without a Job. The pod is annotated with
+    /// a hash of its settings, and has no name yet.</summary>
+    /// <param name="readAtStart">Text that stands for anything outside the pod's spec that the process reads only at
+    /// its start. The text is included in the hash, so that the pod is replaced when the text changes.</param>
     public static V1Pod Of(ClusterLayout layout, V1PodTemplateSpec template, string readAtStart = "")
     {
         var pod = new V1Pod { Metadata = template.Metadata, Spec = template.Spec };
@@ -74,7 +79,8 @@ internal static class ToolPod
         return pod;
     }
 
-    /// <summary>Covers all that a tool's pod takes from the members' settings.</summary>
+    /// <summary>Returns a hash of the pod spec that every tool pod derives from the cluster's settings. A changed hash
+    /// shows that an existing Job or pod was built from older settings.</summary>
     public static string SettingsOf(ClusterLayout layout)
     {
         var template = new V1PodTemplateSpec { Spec = Pod(layout.Working, serviceAccount: null) };
@@ -83,13 +89,14 @@ internal static class ToolPod
 
     public static Dictionary<string, string> OwnLabels(ToolLabel label) => new()
     {
-        [Names.AppName] = IngressRules.SnapshotAppName, // The charts' network policies select this.
+        [Names.AppName] = IngressRules.SnapshotAppName, // The charts' network policies select pods by this label.
         [Names.ManagedBy] = Names.FieldManager,
         [label.Key] = label.Value,
-        [ToolPodRules.NoBackup] = "true", // A Job needs it as well as its pod.
+        [ToolPodRules.NoBackup] = "true", // Velero must skip the Job object too, and not only the Job's pod.
     };
 
-    // The labels that identify members are left out, so that a tool's pod is never taken for one.
+    // Returns the user's labels from spec.podMetadata. The labels that identify members are left out, so that a tool's
+    // pod is never mistaken for a member's pod.
     private static IEnumerable<KeyValuePair<string, string>> UserLabels(ClusterLayout layout) =>
         layout.Spec.PodMetadata?.Labels?.Where(each => !layout.Labels().ContainsKey(each.Key)) ?? [];
 
@@ -103,7 +110,8 @@ internal static class ToolPod
         ServiceAccountName = serviceAccount ?? layout.Spec.Snapshots?.ServiceAccountName ??
             layout.Spec.Scheduling?.ServiceAccountName,
 
-        // The members' anti-affinity would keep the pod off every node that runs a member.
+        // Only the members' node affinity is copied. Their anti-affinity would keep the tool's pod off every node that
+        // runs a member.
         Affinity = Spread.Affinity(layout)?.NodeAffinity is { } nodes ? new V1Affinity { NodeAffinity = nodes } : null,
         SecurityContext = RestrictedProfile.OfPod(layout.Spec),
         Containers =

@@ -4,11 +4,12 @@ using Kv.Operator.Resources.Pods;
 
 namespace Kv.Operator.Resources.ToolPods;
 
-/// <summary>Reads from a long-lived tool's pod whether it runs.</summary>
+/// <summary>Reads from the pod of a long-running helper, such as the archiver or the standby, whether the helper is
+/// running.</summary>
 internal static class ToolPodHealth
 {
-    /// <summary>How long a pod may be unready while its containers run. A tool has no readiness probe, so this state
-    /// means that its node has stopped responding.</summary>
+    /// <summary>How long a pod may be unready while its containers run, before the pod counts as lost. A helper pod has
+    /// no readiness probe, so this state means that the pod's node has stopped responding.</summary>
     private static readonly TimeSpan SilentNodeLimit = TimeSpan.FromSeconds(30);
 
     /// <summary>Whether the pod has ended, or is lost with its node.</summary>
@@ -28,8 +29,10 @@ internal static class ToolPodHealth
     public static DateTime? RunningSince(V1Pod pod, string container) =>
         StatusOf(pod, container)?.State?.Running?.StartedAt;
 
-    /// <param name="resourcesField">The field of the spec that sets its memory limit.</param>
-    /// <returns>Why the tool does not run; null if it does, or is merely starting.</returns>
+    /// <param name="resourcesField">The field of the KvCluster's spec that sets the pod's memory limit. The message
+    /// names this field if the pod ran out of memory.</param>
+    /// <returns>The problem that keeps the container from running, or null if the container is running or is merely
+    /// starting.</returns>
     public static Assessment? ProblemOf(V1Pod pod, string container, string resourcesField) =>
         CauseOf(pod, StatusOf(pod, container), resourcesField) is { } cause
             ? Assessment.Problem("PodNotRunning", $"The pod {pod.Name()} {cause.TrimEnd('.')}.")

@@ -8,19 +8,23 @@ using Kv.Operator.Resources.Pods;
 
 namespace Kv.Operator.Resources.ToolPods;
 
-/// <summary>Keeps one pod of a long-lived tool running with the wanted settings. It replaces a pod that has ended or
-/// has lost its node. A pod that works stays until its successor works. If the two cannot run at once, it stays until
-/// nothing is known to stop the successor.</summary>
+/// <summary>Keeps one pod of a long-running helper, such as the archiver or the standby, running with the wanted
+/// settings. A pod that has ended or has lost its node is replaced. When the settings change, the working pod (the
+/// predecessor) stays until its successor works. If the two pods cannot run at once, the predecessor is deleted first,
+/// but only when no known problem would stop the successor.</summary>
 internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock)
 {
-    /// <summary>A pod that has not ended so long after its grace period is on a node that does not respond.</summary>
+    /// <summary>If a deleted pod still exists this long after its grace period has ended, the pod's node is assumed not
+    /// to respond.</summary>
     private static readonly TimeSpan TerminatingMax = TimeSpan.FromMinutes(1);
 
+    /// <summary>How long a new pod may stay unschedulable before the old pod may be deleted to make room.</summary>
     private static readonly TimeSpan PendingMax = TimeSpan.FromMinutes(1);
 
     private DateTime Now => clock.GetUtcNow().UtcDateTime;
 
-    /// <summary>The pods with that label, of any owner, the oldest first.</summary>
+    /// <summary>Lists the pods in the cluster's namespace that have the label, whatever their owner, the oldest
+    /// first.</summary>
     public async Task<V1Pod[]> ListAsync(ClusterLayout layout, ToolLabel label, CancellationToken token) =>
     [
         .. (await client.ListAsync<V1Pod>(layout.Namespace, label.Selector, token))
@@ -36,16 +40,20 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
             await client.DeleteAsync(pod, token);
     }
 
-    /// <param name="pods">From <see cref="ListAsync"/>.</param>
+    /// <summary>Deletes the helper's dead and superfluous pods, and creates a pod with the wanted settings if there is
+    /// none and nothing stands in the way.</summary>
+    /// <param name="pods">The helper's pods, as <see cref="ListAsync"/> returns them.</param>
     public async Task<KeptPod> KeepAsync(ClusterLayout layout, WantedPod wanted, V1Pod[] pods, CancellationToken token)
     {
         V1Pod[] live = LiveOf(layout, pods);
         V1Pod[] alive = [.. live.Where(pod => !ToolPodHealth.IsDead(pod, wanted.Container, Now))];
         V1Pod? current = Array.Find(alive, wanted.IsMetBy);
 
-        // Only the oldest is known to have worked: it would be gone if a later one had.
-        bool IsEarlier(V1Pod pod) => pod != current && !(pod.CreationTimestamp() > current?.CreationTimestamp());
-        V1Pod? predecessor = Array.Find(alive, pod => IsEarlier(pod) && Runs(pod, wanted));
+        // The predecessor is the oldest running pod that is no newer than the current pod. Only the oldest pod is known
+        // to have worked, because it would have been deleted if a later pod had worked.
+        bool IsNewerThanCurrent(V1Pod pod) => pod.CreationTimestamp() > current?.CreationTimestamp();
+        V1Pod? predecessor =
+            Array.Find(alive, pod => pod != current && !IsNewerThanCurrent(pod) && IsRunning(pod, wanted));
         if (predecessor is not null && IsCrowdedOut(current, predecessor))
             predecessor = null;
         foreach (V1Pod pod in live.Where(pod => pod != current && pod != predecessor))
@@ -53,7 +61,9 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
 
         if (current is not null)
             return new KeptPod { Current = current, Predecessor = predecessor, Problem = ProblemOf(current, wanted) };
-        if (await wanted.FindProblemAsync() is { } problem)
+
+        Assessment? problem = await wanted.FindProblemAsync();
+        if (problem is not null)
             return new KeptPod { Predecessor = predecessor, Problem = problem };
         try
         {
@@ -69,9 +79,11 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
     private static Assessment? ProblemOf(V1Pod pod, WantedPod wanted) =>
         ToolPodHealth.ProblemOf(pod, wanted.Container, wanted.ResourcesField);
 
-    private static bool Runs(V1Pod pod, WantedPod wanted) =>
+    private static bool IsRunning(V1Pod pod, WantedPod wanted) =>
         !string.IsNullOrEmpty(pod.Status.PodIP) && ProblemOf(pod, wanted) is null;
 
+    /// <summary>Creates the wanted pod, after deleting a predecessor that cannot run beside it. The creation is left to
+    /// a later pass while an old pod still uses the quota or the volume that the new pod needs.</summary>
     private async Task<KeptPod> ReplaceAsync(
         ClusterLayout layout, WantedPod wanted, V1Pod? predecessor, V1Pod[] pods, CancellationToken token)
     {
@@ -88,16 +100,19 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
         if (Array.Find(pods, wanted.MustWaitFor) is { } holder)
             return new KeptPod { Problem = DescribeWait(layout, holder) };
 
-        // A pod on a dead node keeps its name.
+        // The preferred name may still be taken, for example by a pod on a dead node. Without a name, the API server
+        // generates one from generateName.
         if (pods.Any(pod => pod.Name() == wanted.Pod.Name()))
             wanted.Pod.Metadata.Name = null;
         V1Pod created = await client.CreateAsync(wanted.Pod, OwnWrites.Real, token);
         return new KeptPod { Current = created, Predecessor = predecessor };
     }
 
-    /// <summary>Gives the wanted pod the first resources that the namespace admits.</summary>
-    /// <returns>False if a ResourceQuota admits it only in place of its predecessor.</returns>
-    /// <exception cref="KubernetesException">It admits none.</exception>
+    /// <summary>Tries the wanted pod's resource choices in dry runs, and gives the pod the first choice that the
+    /// namespace admits.</summary>
+    /// <returns>True if the pod can be created now. False if a ResourceQuota will admit the pod only after its
+    /// predecessor is gone.</returns>
+    /// <exception cref="KubernetesException">The namespace admits none of the choices.</exception>
     private async Task<bool> ChooseResourcesAsync(WantedPod wanted, V1Pod? predecessor, CancellationToken token)
     {
         var choices = new Queue<V1ResourceRequirements?>(wanted.Resources);
@@ -105,7 +120,9 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
         {
             wanted.Pod.Spec.Containers[0].Resources = choices.Dequeue();
             V1Pod trial = KubernetesJson.Clone(wanted.Pod);
-            trial.Metadata.Name = $"{trial.Metadata.GenerateName}next"; // A refusal must read the same in each pass.
+
+            // The dry run uses a fixed name, so that the message of a refusal is the same in each pass.
+            trial.Metadata.Name = $"{trial.Metadata.GenerateName}next";
             try
             {
                 await client.CreateAsync(trial, OwnWrites.DryRun, token);
@@ -126,27 +143,35 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
         }
     }
 
-    /// <summary>Whether no node has room for both pods, although the same place would do for the successor.</summary>
+    /// <summary>Whether the new pod has been unschedulable for too long, and deleting the old pod would probably make
+    /// room. That is assumed if both pods need the same resources and placement, and the scheduler reports no cordoned
+    /// nodes.</summary>
     private bool IsCrowdedOut(V1Pod? successor, V1Pod predecessor)
     {
         V1PodCondition? scheduled = successor?.Status.Conditions?.FirstOrDefault(each => each.Type == "PodScheduled");
-        if (successor is null || scheduled?.Status != "False" || !(Now - successor.CreationTimestamp() > PendingMax))
+        if (successor is null || scheduled?.Status != "False")
+            return false;
+        bool hasWaitedTooLong = Now - successor.CreationTimestamp() > PendingMax;
+        if (!hasWaitedTooLong)
             return false;
 
-        static string NeedsOf(V1Pod pod) => KubernetesJson.Serialize(new V1PodSpec
+        static string SchedulingNeedsOf(V1Pod pod) => KubernetesJson.Serialize(new V1PodSpec
         {
             Containers = [.. pod.Spec.Containers.Select(each => new V1Container { Resources = each.Resources })],
             NodeSelector = pod.Spec.NodeSelector,
             Affinity = pod.Spec.Affinity,
             Tolerations = pod.Spec.Tolerations,
         });
-        return NeedsOf(successor) == NeedsOf(predecessor) && !IsCordoned(scheduled);
+        return SchedulingNeedsOf(successor) == SchedulingNeedsOf(predecessor) && !IsCordoned(scheduled);
     }
 
-    // The predecessor's own node may be one that takes no new pods.
+    // Whether the scheduler's message mentions cordoned nodes. The old pod may run on such a node, and deleting the old
+    // pod would then make no room for the new pod.
     private static bool IsCordoned(V1PodCondition scheduled) =>
         scheduled.Message?.Contains("were unschedulable", StringComparison.Ordinal) == true;
 
+    /// <summary>Describes the problem if the pod that holds the helper's volume will not go away without a user's help.
+    /// Returns null if waiting is enough.</summary>
     private Assessment? DescribeWait(ClusterLayout layout, V1Pod holder)
     {
         string delete = $"kubectl delete pod {holder.Name()} -n {holder.Namespace()}";
