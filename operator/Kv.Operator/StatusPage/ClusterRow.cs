@@ -7,14 +7,15 @@ using Kv.Operator.Clusters.Recording;
 
 namespace Kv.Operator.StatusPage;
 
-/// <summary>The one line that stands for a cluster in the list, and its place in that list.</summary>
+/// <summary>Renders the one-line summary of a cluster in the status page's list, and decides the cluster's position in
+/// that list.</summary>
 internal sealed class ClusterRow(V1KvCluster cluster, IReadOnlyList<V1KvSnapshot> snapshots)
 {
     private const int CauseLengthMax = 140;
 
-    /// <summary>Conditions that are shown as warnings even if the cluster is available, the most urgent
-    /// first.</summary>
-    private static readonly (string Type, string Status, string Label)[] Standing =
+    /// <summary>The conditions that are shown as warnings even if the cluster is available, the most urgent first. Each
+    /// entry has the condition's type, the status that causes the warning, and the warning's label.</summary>
+    private static readonly (string Type, string Status, string Label)[] WarningConditions =
     [
         (SchedulePlan.ConditionType, "False", "Backup missing"),
         (ArchiveReconciler.ConditionType, "False", "Archive behind"),
@@ -33,14 +34,16 @@ internal sealed class ClusterRow(V1KvCluster cluster, IReadOnlyList<V1KvSnapshot
 
     public IReadOnlyList<(string Label, string Message)> Warnings { get; } = [.. FindWarnings(cluster, snapshots)];
 
-    /// <summary>Lower is more urgent. A warning moves a cluster only above those that need no attention.</summary>
+    /// <summary>The key by which the list of clusters is sorted, the most urgent first. Clusters are sorted by state.
+    /// The states that need no attention (hibernated, standby and healthy) form one group, in which clusters with
+    /// warnings come first.</summary>
     public (ClusterState, bool, ClusterState) Rank =>
         (State < ClusterState.Hibernated ? State : ClusterState.Hibernated, Warnings.Count == 0, State);
 
     public Markup Write(string id)
     {
         KvClusterStatus status = cluster.Status ?? new KvClusterStatus();
-        string look = ClusterStates.LookOf(State);
+        string cssClass = ClusterStates.LookOf(State);
         long? bytes = status.Members?.Max(member => member.DbSize);
         Markup size = bytes is null ? Markup.Empty : Markup.Of($"{DisplayFormat.Bytes(bytes.Value)}");
         DateTime? backup = snapshots.Where(SnapshotReport.IsGood).Select(each => each.Status.CompletedAt)
@@ -51,18 +54,22 @@ internal sealed class ClusterRow(V1KvCluster cluster, IReadOnlyList<V1KvSnapshot
             $"""
             <summary id="{id}-brief" class="row">
             <h2 id="{id}"><span class="space">{cluster.Namespace()}/</span>{cluster.Name()}</h2>
-            <span class="badge {look}">{StatusIcons.Of(State)}{ClusterStates.TextOf(State)}</span>
+            <span class="badge {cssClass}">{StatusIcons.Of(State)}{ClusterStates.TextOf(State)}</span>
             <span class="figure">{status.ReadyReplicas ?? 0} of {cluster.Spec.Replicas} ready</span>
             <span class="figure">{size}</span> <span class="figure">{saved}</span>
-            <span class="cause">{Cause(status)} {tags}</span></summary>
+            <span class="cause">{ShortCause(status)} {tags}</span></summary>
             """);
     }
 
-    private string Cause(KvClusterStatus status)
+    private string ShortCause(KvClusterStatus status)
     {
-        string text = State >= ClusterState.Hibernated
-            ? ""
-            : ClusterStates.CauseOf(cluster)?.Message is { Length: > 0 } message ? message : status.Message ?? "";
+        bool needsAttention = State < ClusterState.Hibernated;
+        if (!needsAttention)
+            return "";
+
+        string text = ClusterStates.CauseOf(cluster)?.Message is { Length: > 0 } message
+            ? message
+            : status.Message ?? "";
         return text.Length > CauseLengthMax ? $"{text[..CauseLengthMax]}…" : text;
     }
 
@@ -73,13 +80,13 @@ internal sealed class ClusterRow(V1KvCluster cluster, IReadOnlyList<V1KvSnapshot
             yield return ("Snapshot failed", newest.Status.Message ?? "");
         else if (newest is not null && SnapshotReport.IsUnconfirmed(newest))
             yield return ("Snapshot unconfirmed", newest.Status.Message ?? "");
-        foreach ((string type, string status, string label) in Standing)
+        foreach ((string type, string status, string label) in WarningConditions)
         {
-            if (ClusterStates.ConditionOf(cluster, type) is { } condition && condition.Status == status &&
-                condition.Reason is not ("NoneYet" or "Starting" or "Suspended"))
-            {
+            if (ClusterStates.ConditionOf(cluster, type) is not { } condition || condition.Status != status)
+                continue;
+            bool isExpected = condition.Reason is "NoneYet" or "Starting" or "Suspended";
+            if (!isExpected)
                 yield return (label, condition.Message);
-            }
         }
     }
 }

@@ -9,7 +9,8 @@ using Kvoperator;
 namespace Kv.Operator.StatusPage;
 
 /// <summary>Renders one cluster: its state, current operation, members, snapshots and conditions.</summary>
-/// <param name="isAlone">Whether it is the only cluster. Otherwise it starts closed, as one row.</param>
+/// <param name="isAlone">Whether this is the only cluster on the page. The section then starts expanded. Otherwise it
+/// starts collapsed to one row.</param>
 internal sealed class ClusterSection(
     ClusterRow row, IReadOnlyList<RecordedEvent> events, IReadOnlyList<ClusterSample> history, bool isAlone)
 {
@@ -19,7 +20,8 @@ internal sealed class ClusterSection(
 
     private string Name => $"{Cluster.Namespace()}/{Cluster.Name()}";
 
-    /// <summary>The HTML ID of this section. It is unambiguous because a namespace cannot contain a dot.</summary>
+    /// <summary>The HTML ID of this cluster's section. A dot separates the namespace from the name, which makes the ID
+    /// unique, because a namespace cannot contain a dot.</summary>
     private string Id => $"c-{Cluster.Namespace()}.{Cluster.Name()}";
 
     public Markup Write(IReadOnlyList<PrefixRow> prefixes)
@@ -31,14 +33,14 @@ internal sealed class ClusterSection(
             $"""
             <article class="cluster {ClusterStates.LookOf(row.State)}" aria-labelledby="{Id}">
             <details id="{Id}-body"{open}>{row.Write(Id)}
-            {Doing()}{warnings}{HistoryCharts.Write(history)}{Facts()}{Members()}{Foreign()}{Largest(prefixes)}
+            {Activity()}{warnings}{HistoryCharts.Write(history)}{Facts()}{Members()}{EtcdMembers()}{Prefixes(prefixes)}
             {new SnapshotTable(Id, Name, row.Snapshots).Write()}{Events()}{Conditions()}</details>
             </article>
 
             """);
     }
 
-    private Markup Largest(IReadOnlyList<PrefixRow> prefixes) => prefixes.Count == 0
+    private Markup Prefixes(IReadOnlyList<PrefixRow> prefixes) => prefixes.Count == 0
         ? Markup.Empty
         : Tables.Of(
             $"{Id}-prefixes",
@@ -66,25 +68,27 @@ internal sealed class ClusterSection(
                 DisplayFormat.Text(each.Note),
             }));
 
-    /// <summary>Renders the operator's current action and its reason, or what it is waiting for.</summary>
-    private Markup Doing()
+    /// <summary>Renders what the operator is doing to the cluster and why, or what the operator is waiting
+    /// for.</summary>
+    private Markup Activity()
     {
         if (row.State == ClusterState.New)
             return Markup.Of($"""<p class="doing">The operator has not reconciled this cluster yet.</p>""");
         Markup since = _status.Operation?.StartedAt is { } started
             ? Markup.Of($""" <span class="since">(started {DisplayFormat.Time(started)})</span>""")
             : Markup.Empty;
-        string what = Cluster.DeletionTimestamp() is null ? _status.Phase ?? "" : "Deleting";
+        string phase = Cluster.DeletionTimestamp() is null ? _status.Phase ?? "" : "Deleting";
         Markup why = string.IsNullOrEmpty(_status.Message) ? Markup.Empty : Markup.Of($" {_status.Message}");
         return Markup.Of(
             $"""
-            <div class="doing"><p><strong>{what}</strong>{since}:{why}</p>
+            <div class="doing"><p><strong>{phase}</strong>{since}:{why}</p>
             {Problem()}{Upgrade()}{Recovery()}{Adoption()}</div>
 
             """);
     }
 
-    /// <summary>Reasons are shown verbatim, so that users can look them up in docs/troubleshooting.md.</summary>
+    /// <summary>Renders the condition that explains why the cluster is in a bad state, or nothing if there is no such
+    /// condition. The reason is shown verbatim, so that users can look it up in docs/troubleshooting.md.</summary>
     private Markup Problem()
     {
         if (ClusterStates.CauseOf(Cluster) is not { } condition)
@@ -157,7 +161,9 @@ internal sealed class ClusterSection(
         ? new MemberTable(Cluster).Write($"{Id}-members", $"Members of {Name}", members)
         : Markup.Empty;
 
-    private Markup Foreign()
+    /// <summary>Renders the original members of an etcd cluster that is being adopted, or nothing if there are no such
+    /// members.</summary>
+    private Markup EtcdMembers()
     {
         if (_status.Adoption?.ForeignMembers is not { Count: > 0 } members)
             return Markup.Empty;

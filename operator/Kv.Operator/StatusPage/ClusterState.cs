@@ -3,7 +3,8 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.StatusPage;
 
-/// <summary>The overall state of a cluster, most urgent first.</summary>
+/// <summary>The overall state of a cluster, as the status page shows it. The values are ordered from the most urgent to
+/// the least, and the page sorts clusters in this order.</summary>
 public enum ClusterState
 {
     Down,
@@ -25,20 +26,26 @@ public static class ClusterStates
     {
         if (cluster.Status?.Conditions is not { Count: > 0 })
             return ClusterState.New;
-        bool isExpected = ConditionOf(cluster, "Available")?.Reason is "Forming" or "Hibernated" or "Standby";
-        return cluster switch
-        {
-            { Metadata.DeletionTimestamp: not null } => ClusterState.Working,
-            _ when Says(cluster, "Available", "False") && !isExpected => ClusterState.Down,
-            _ when ConditionOf(cluster, "Degraded")?.Reason == "StoreFull" => ClusterState.Full,
-            _ when Says(cluster, "SpecValid", "False") => ClusterState.Invalid,
-            _ when Says(cluster, "Degraded", "True") => ClusterState.Degraded,
-            _ when Says(cluster, "Paused", "True") => ClusterState.Paused,
-            _ when Says(cluster, "Hibernated", "True") => ClusterState.Hibernated,
-            { Status.Phase: "Standby" } => UnmetOf(cluster) is null ? ClusterState.Standby : ClusterState.Degraded,
-            _ when Says(cluster, "Ready", "True") => ClusterState.Healthy,
-            _ => ClusterState.Working,
-        };
+        if (cluster.Metadata?.DeletionTimestamp is not null)
+            return ClusterState.Working;
+
+        bool isUnavailableOnPurpose =
+            ConditionOf(cluster, "Available")?.Reason is "Forming" or "Hibernated" or "Standby";
+        if (HasCondition(cluster, "Available", "False") && !isUnavailableOnPurpose)
+            return ClusterState.Down;
+        if (ConditionOf(cluster, "Degraded")?.Reason == "StoreFull")
+            return ClusterState.Full;
+        if (HasCondition(cluster, "SpecValid", "False"))
+            return ClusterState.Invalid;
+        if (HasCondition(cluster, "Degraded", "True"))
+            return ClusterState.Degraded;
+        if (HasCondition(cluster, "Paused", "True"))
+            return ClusterState.Paused;
+        if (HasCondition(cluster, "Hibernated", "True"))
+            return ClusterState.Hibernated;
+        if (cluster.Status.Phase == "Standby")
+            return StandbyProblemOf(cluster) is null ? ClusterState.Standby : ClusterState.Degraded;
+        return HasCondition(cluster, "Ready", "True") ? ClusterState.Healthy : ClusterState.Working;
     }
 
     public static string TextOf(ClusterState state) => state switch
@@ -55,24 +62,27 @@ public static class ClusterStates
         _ => "Healthy",
     };
 
-    /// <summary>The CSS class.</summary>
+    /// <summary>Returns the CSS class with which the page styles a cluster in this state.</summary>
     public static string LookOf(ClusterState state) => state.ToString().ToLowerInvariant();
 
-    /// <summary>The condition that explains a bad state; null for any other state.</summary>
+    /// <summary>Returns the condition that explains why a cluster is down, full, degraded or invalid. Returns null if
+    /// the cluster is in any other state.</summary>
     public static V1Condition? CauseOf(V1KvCluster cluster) => Of(cluster) switch
     {
         ClusterState.Down => ConditionOf(cluster, "Available"),
         ClusterState.Invalid => ConditionOf(cluster, "SpecValid"),
-        ClusterState.Full or ClusterState.Degraded => UnmetOf(cluster) ?? ConditionOf(cluster, "Degraded"),
+        ClusterState.Full or ClusterState.Degraded => StandbyProblemOf(cluster) ?? ConditionOf(cluster, "Degraded"),
         _ => null,
     };
 
     public static V1Condition? ConditionOf(V1KvCluster cluster, string type) =>
         cluster.Status?.Conditions?.FirstOrDefault(condition => condition.Type == type);
 
-    private static V1Condition? UnmetOf(V1KvCluster standby) => standby.Status.Conditions?
+    /// <summary>Returns the condition that says that a standby does not follow its source or cannot be promoted, or
+    /// null if neither is the case.</summary>
+    private static V1Condition? StandbyProblemOf(V1KvCluster standby) => standby.Status.Conditions?
         .FirstOrDefault(condition => condition is { Type: "Following" or "Promotable", Status: "False" });
 
-    private static bool Says(V1KvCluster cluster, string type, string status) =>
+    private static bool HasCondition(V1KvCluster cluster, string type, string status) =>
         ConditionOf(cluster, type)?.Status == status;
 }

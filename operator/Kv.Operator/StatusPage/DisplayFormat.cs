@@ -12,8 +12,8 @@ internal static class DisplayFormat
     public static Markup Nothing { get; } = Markup.Of(
         $"""<span class="none">–<span class="unseen">unknown</span></span>""");
 
-    /// <summary>Renders a UTC time. The page's script turns it into a relative time and keeps the original as a
-    /// tooltip.</summary>
+    /// <summary>Renders a UTC time, or the placeholder if the time is null. In the browser, the page's script replaces
+    /// the text with a relative time, and keeps the exact time as a tooltip.</summary>
     public static Markup Time(DateTime? time)
     {
         if (time is not { } given)

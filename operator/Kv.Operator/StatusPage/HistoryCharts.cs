@@ -4,8 +4,8 @@ using Kv.Operator.Clusters.Observing.Trends;
 
 namespace Kv.Operator.StatusPage;
 
-/// <summary>Draws a cluster's last hour. Each chart starts at zero, and its caption has the same facts in words.
-/// </summary>
+/// <summary>Draws charts of a cluster's size, write rate and write latency over the last hour. Each chart's vertical
+/// axis starts at zero, and the text around the chart gives the latest and the highest value.</summary>
 internal static class HistoryCharts
 {
     private const int Width = 240;
@@ -26,16 +26,18 @@ internal static class HistoryCharts
     {
         double? peak = samples.Max(read);
         var line = new StringBuilder();
-        DateTimeOffset? drawn = null;
+        DateTimeOffset? previousAt = null;
         foreach (ClusterSample sample in samples.Where(each => read(each) is not null))
         {
             double x = Width * (1 - ((samples[^1].At - sample.At) / ClusterHistory.Length));
-            double y = Height - Margin - (peak > 0 ? (Height - (2 * Margin)) * read(sample)!.Value / peak.Value : 0);
+            double rise = peak > 0 ? (Height - (2 * Margin)) * read(sample)!.Value / peak.Value : 0;
+            double y = Height - Margin - rise;
 
-            // The line has a gap where nothing was measured. "h0" makes a single point visible.
-            bool continues = sample.At - drawn < 1.9 * ClusterHistory.Interval;
+            // The chart's line has a gap where a sample is missing: the SVG path then moves (M) to the next point
+            // instead of drawing a line (L). The empty segment "h0" makes a point visible even if no line follows.
+            bool continues = sample.At - previousAt < 1.9 * ClusterHistory.Interval;
             line.Append(CultureInfo.InvariantCulture, $"{(continues ? "L" : "M")}{x:0} {y:0}{(continues ? "" : "h0")}");
-            drawn = sample.At;
+            previousAt = sample.At;
         }
 
         string last = read(samples[^1]) is { } value ? show(value) : "none";

@@ -22,10 +22,12 @@ public sealed class Markup
 
     public override string ToString() => _text;
 
-    /// <summary>Does not escape its input. Use it only for the program's embedded resources.</summary>
+    /// <summary>Joins three strings into markup without escaping them. Use this method only for the program's own
+    /// embedded resources, and never for text from Kubernetes objects.</summary>
     internal static Markup OfConstant(string before, string constant, string after) => new(before + constant + after);
 
-    /// <summary>The interpolated string handler that escapes values, and hides private names in them.</summary>
+    /// <summary>The interpolated string handler that builds markup. The handler HTML-escapes each interpolated string,
+    /// after hiding the client names and keys that <see cref="PrivateNames"/> finds in the string.</summary>
     [InterpolatedStringHandler]
     public readonly struct Builder(int literalLength, int holes)
     {

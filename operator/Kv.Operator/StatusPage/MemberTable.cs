@@ -18,27 +18,28 @@ internal sealed class MemberTable(V1KvCluster cluster)
         member.Role == "Leader" ? Markup.Of($"<strong>Leader</strong>") : DisplayFormat.Text(member.Role),
         DisplayFormat.YesOrNo(member.Healthy, "yes", "no"),
         DisplayFormat.Text(member.Version),
-        Store(member),
+        DatabaseSize(member),
         member.Zone is { Length: > 0 } zone ? Markup.Of($"{member.Node}, {zone}") : DisplayFormat.Text(member.Node),
         State(member),
     ];
 
-    private Markup Store(KvMemberStatus member)
+    private Markup DatabaseSize(KvMemberStatus member)
     {
         if (member.DbSize is not { } size)
             return DisplayFormat.Nothing;
         string inUse = member.DbSizeInUse is { } used ? $", {DisplayFormat.Bytes(used)} in use" : "";
         if (Quota() is not { } quota)
             return Markup.Of($"{DisplayFormat.Bytes(size)}{inUse}");
-        string of = $"{DisplayFormat.Bytes(size)} of {DisplayFormat.Bytes(quota)}";
+        string sizeOfQuota = $"{DisplayFormat.Bytes(size)} of {DisplayFormat.Bytes(quota)}";
         return Markup.Of(
             $"""
             <meter min="0" max="{quota}" low="{quota / 10 * 8}" high="{quota / 10 * 9}" optimum="0" value="{size}"
-            aria-label="Database size of {member.Name}"></meter> <span class="size">{of}{inUse}</span>
+            aria-label="Database size of {member.Name}"></meter> <span class="size">{sizeOfQuota}{inUse}</span>
             """);
     }
 
-    /// <summary>The quota may be unparsable if the spec is invalid.</summary>
+    /// <summary>Returns the cluster's storage quota in bytes. If the spec has no quota, or one that cannot be parsed
+    /// because the spec is invalid, the result is the default quota from the status, which may be null.</summary>
     private long? Quota() => ExactQuantity.TryParse(cluster.Spec.Storage.Quota ?? "", out decimal quota)
         ? (long)Math.Ceiling(quota)
         : cluster.Status?.DefaultQuota;
@@ -47,15 +48,16 @@ internal sealed class MemberTable(V1KvCluster cluster)
     {
         IEnumerable<Markup> alarms = (member.Alarms ?? []).Select(alarm =>
             Markup.Of($""" <span class="no">{StatusIcons.Bad}Alarm {alarm}</span>"""));
-        Markup silent = member.SilentSince is { } since
+        Markup unhealthySince = member.SilentSince is { } since
             ? Markup.Of($", became unhealthy {DisplayFormat.Time(since)}")
             : Markup.Empty;
-        Markup restarts = member.Restarts is > 0 and { } count ? Markup.Of($", restarts: {count}") : Markup.Empty;
+        Markup restarts = member.Restarts is { } count and > 0 ? Markup.Of($", restarts: {count}") : Markup.Empty;
 
-        // "Ready" only means that the member has joined, and would mislead next to an unhealthy one.
+        // The phase "Ready" is shown as "Joined". The phase only means that the member has joined the cluster, so the
+        // word "Ready" would mislead in the row of an unhealthy member.
         bool hasJoined = member.Phase == nameof(MemberPhase.Ready);
         string? phase = hasJoined ? "Joined" : member.Phase;
         Markup why = !hasJoined && member.Reason is { Length: > 0 } reason ? Markup.Of($". {reason}") : Markup.Empty;
-        return Markup.Of($"{phase}{silent}{restarts}{why}{alarms}");
+        return Markup.Of($"{phase}{unhealthySince}{restarts}{why}{alarms}");
     }
 }

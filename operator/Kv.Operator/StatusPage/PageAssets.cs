@@ -4,15 +4,15 @@ using System.Text;
 
 namespace Kv.Operator.StatusPage;
 
-/// <summary>The page's inline style and script. The Content-Security-Policy allows only their hashes, so injected
-/// content cannot run or load anything.</summary>
+/// <summary>Holds the status page's inline style sheet and script. The Content-Security-Policy allows only these two,
+/// by their hashes, so injected content cannot run or load anything.</summary>
 internal static class PageAssets
 {
     private static readonly string StyleText = Read("status.css");
     private static readonly string ScriptText = Read("status.js");
 
-    /// <summary>The style and script are embedded resources, and the only markup that does not come from a string
-    /// literal.</summary>
+    /// <summary>The page's style element. The style sheet and the script come from embedded resources, and are the only
+    /// unescaped markup that does not come from a string literal.</summary>
     public static Markup Style { get; } = Markup.OfConstant("<style>", StyleText, "</style>");
 
     public static Markup Script { get; } = Markup.OfConstant("<script>", ScriptText, "</script>");

@@ -13,27 +13,30 @@ public sealed record PageData
 
     public IReadOnlyList<V1KvSnapshot> Snapshots { get; init; } = [];
 
-    /// <summary>Newest first.</summary>
+    /// <summary>The Kubernetes events that this process has recently published, the newest first.</summary>
     public IReadOnlyList<RecordedEvent> Events { get; init; } = [];
 
-    /// <summary>A cluster's last hour. Only the leader has it.</summary>
+    /// <summary>Returns the samples of a cluster's size and writes from the last hour. Only the operator replica that
+    /// holds the leader lease has samples.</summary>
     public Func<V1KvCluster, IReadOnlyList<ClusterSample>> History { get; init; } = _ => [];
 
-    /// <summary>A cluster's largest prefixes. Only the leader has them.</summary>
+    /// <summary>Returns the key prefixes that take the most space in a cluster. Only the operator replica that holds
+    /// the leader lease knows them.</summary>
     public Func<V1KvCluster, IReadOnlyList<PrefixRow>> Prefixes { get; init; } = _ => [];
 
-    /// <summary>The watched namespaces; empty for all.</summary>
+    /// <summary>The namespaces that the operator watches. An empty list means all namespaces.</summary>
     public IReadOnlyList<string> Namespaces { get; init; } = [];
 
-    /// <summary>The version for clusters that do not specify one.</summary>
+    /// <summary>The kv-node version for clusters that do not specify a version.</summary>
     public string DefaultVersion { get; init; } = "";
 
-    /// <summary>Whether this replica is the leader.</summary>
+    /// <summary>Whether this replica of the operator has won the leader election.</summary>
     public bool Leads { get; init; }
 
-    /// <summary>False until the caches have synced.</summary>
+    /// <summary>Whether the informer caches have loaded their first lists. Until then, an empty list of clusters does
+    /// not mean that there are no clusters.</summary>
     public bool AreCachesFilled { get; init; } = true;
 
-    /// <summary>This process's health problem; null if it is healthy.</summary>
+    /// <summary>Why this operator process fails its liveness check, or null if the process is healthy.</summary>
     public string? Problem { get; init; }
 }

@@ -4,11 +4,12 @@ using Microsoft.AspNetCore.Http;
 
 namespace Kv.Operator.StatusPage;
 
-/// <summary>Streams page updates as server-sent events. A stream gets all sections first, then the changed ones at most
-/// once a second. The number of streams is limited, and clients that stop reading are disconnected.</summary>
+/// <summary>Streams updates of the status page as server-sent events. A stream first gets all sections of the page, and
+/// then the sections that have changed, at most once a second. The number of streams is limited, and clients that stop
+/// reading are disconnected.</summary>
 /// <param name="feed">The source of the page.</param>
 /// <param name="time">The clock for delays.</param>
-/// <param name="stop">Ends all streams.</param>
+/// <param name="stop">A token whose cancellation ends all streams.</param>
 internal sealed class PageStreams(PageCache feed, TimeProvider time, CancellationToken stop)
 {
     public const int StreamsMax = 32;
@@ -22,7 +23,8 @@ internal sealed class PageStreams(PageCache feed, TimeProvider time, Cancellatio
 
     private int _count;
 
-    /// <summary>How long a client may take to read what it was sent.</summary>
+    /// <summary>How long a write to a client may take. A client that does not read the data within this time is
+    /// disconnected.</summary>
     public TimeSpan WriteMax { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>The number of open streams.</summary>
@@ -39,9 +41,9 @@ internal sealed class PageStreams(PageCache feed, TimeProvider time, Cancellatio
                 return;
             }
 
-            using var ends = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, stop);
+            using var streamEnd = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, stop);
             context.Response.ContentType = "text/event-stream";
-            await StreamEventsAsync(context, ends.Token);
+            await StreamEventsAsync(context, streamEnd.Token);
         }
         catch (OperationCanceledException)
         {
@@ -55,14 +57,14 @@ internal sealed class PageStreams(PageCache feed, TimeProvider time, Cancellatio
 
     private async Task StreamEventsAsync(HttpContext context, CancellationToken cancellationToken)
     {
-        var reported = new Dictionary<string, string>();
+        var sentHashes = new Dictionary<string, string>();
         while (true)
         {
-            PageCache.RenderedPage look = feed.Read();
-            await WriteAsync(context, MessageOf(look.View, reported), cancellationToken);
+            PageCache.RenderedPage page = feed.Read();
+            await WriteAsync(context, MessageOf(page.View, sentHashes), cancellationToken);
             await Task.Delay(PageCache.Pause, time, cancellationToken);
             using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            await Task.WhenAny(look.Changed, Task.Delay(KeepAlive, time, waiting.Token));
+            await Task.WhenAny(page.Changed, Task.Delay(KeepAlive, time, waiting.Token));
             await waiting.CancelAsync();
             cancellationToken.ThrowIfCancellationRequested();
         }
@@ -71,11 +73,11 @@ internal sealed class PageStreams(PageCache feed, TimeProvider time, Cancellatio
     private async Task WriteAsync(HttpContext context, string message, CancellationToken cancellationToken)
     {
         using var limit = new CancellationTokenSource(WriteMax, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
+        using var writeEnd = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
         try
         {
-            await context.Response.WriteAsync(message, either.Token);
-            await context.Response.Body.FlushAsync(either.Token);
+            await context.Response.WriteAsync(message, writeEnd.Token);
+            await context.Response.Body.FlushAsync(writeEnd.Token);
         }
         catch (OperationCanceledException) when (limit.IsCancellationRequested)
         {
@@ -84,19 +86,20 @@ internal sealed class PageStreams(PageCache feed, TimeProvider time, Cancellatio
         }
     }
 
-    /// <summary>Builds an event with the sections that changed since the last one, or an SSE comment if none did.
-    /// </summary>
-    private static string MessageOf(PageView view, Dictionary<string, string> reported)
+    /// <summary>Builds a server-sent event with the sections that have changed since the stream's last event, and
+    /// records their hashes in <paramref name="sentHashes"/>. If nothing has changed, returns an SSE comment, which
+    /// keeps the connection alive.</summary>
+    private static string MessageOf(PageView view, Dictionary<string, string> sentHashes)
     {
-        PageView.Part[] changed = [.. view.Parts.Where(part => reported.GetValueOrDefault(part.Id) != part.Hash)];
-        if (changed.Length == 0 && reported.Count == view.Parts.Count)
+        PageView.Part[] changed = [.. view.Parts.Where(part => sentHashes.GetValueOrDefault(part.Id) != part.Hash)];
+        if (changed.Length == 0 && sentHashes.Count == view.Parts.Count)
             return ":\n\n";
 
-        reported.Clear();
+        sentHashes.Clear();
         foreach (PageView.Part part in view.Parts)
-            reported[part.Id] = part.Hash;
+            sentHashes[part.Id] = part.Hash;
 
-        // Compact JSON contains no line breaks, which would end the event.
+        // The JSON is not indented, because a line break would end the data field of the server-sent event.
         string json = JsonSerializer.Serialize(
             new
             {

@@ -10,7 +10,8 @@ namespace Kv.Operator.StatusPage;
 /// </summary>
 internal sealed class PageView
 {
-    /// <summary>Limits the size of the page and of each stream. Clusters with problems are listed first.</summary>
+    /// <summary>The most clusters that the page shows, which limits the size of the page and of each event stream.
+    /// Clusters with problems are listed first, so the healthy clusters are the first to be left out.</summary>
     public const int ClustersMax = 200;
 
     private const string Summary = "summary";
@@ -32,15 +33,18 @@ internal sealed class PageView
                 .ThenBy(row => row.Cluster.Name(), StringComparer.Ordinal).Take(ClustersMax),
         ];
         var summary = new SummarySection(data, rows.Length);
-        return new PageView(
-        [
-            new Part(Summary, "", summary.Write()),
-            .. rows.Select(row => new Part(
-                $"{row.Cluster.Namespace()}/{row.Cluster.Name()}",
+        return new PageView([new Part(Summary, "", summary.Write()), .. rows.Select(PartOf)]);
+
+        Part PartOf(ClusterRow row)
+        {
+            V1KvCluster cluster = row.Cluster;
+            var section =
+                new ClusterSection(row, [.. events[cluster.Uid()]], data.History(cluster), isAlone: rows.Length == 1);
+            return new Part(
+                $"{cluster.Namespace()}/{cluster.Name()}",
                 ClusterStates.TextOf(row.State),
-                new ClusterSection(row, [.. events[row.Cluster.Uid()]], data.History(row.Cluster), rows.Length == 1)
-                    .Write(data.Prefixes(row.Cluster)))),
-        ]);
+                section.Write(data.Prefixes(cluster)));
+        }
     }
 
     /// <summary>Renders the whole HTML document.</summary>
@@ -75,7 +79,8 @@ internal sealed class PageView
         private const int HashBytes = 9;
 
         /// <param name="id">Identifies the section across renders.</param>
-        /// <param name="news">Text that screen readers announce when it changes; may be empty.</param>
+        /// <param name="news">A text that screen readers announce whenever the text changes. The text may be
+        /// empty.</param>
         /// <param name="inner">The content.</param>
         public Part(string id, string news, Markup inner)
         {
@@ -92,7 +97,8 @@ internal sealed class PageView
 
         public string Id { get; }
 
-        /// <summary>A hash of the content.</summary>
+        /// <summary>A hash of the section's HTML, by which an event stream and the page's script detect that the
+        /// section has changed.</summary>
         public string Hash { get; }
 
         public Markup Element { get; }

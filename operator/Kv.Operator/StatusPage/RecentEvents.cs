@@ -2,8 +2,9 @@ using Kv.Kubernetes.Events;
 
 namespace Kv.Operator.StatusPage;
 
-/// <summary>The last events that this process published. Keeping them here spares the API server a watch on all
-/// events, and the operator the permission for it.</summary>
+/// <summary>Remembers the latest Kubernetes events that this process has published, for the status page. Keeping them
+/// in memory means that the operator need not watch all events, which would load the API server and need another
+/// permission.</summary>
 internal sealed class RecentEvents
 {
     private const int PerObjectMax = 10;

@@ -4,7 +4,8 @@ using Kv.Operator.Backups.Snapshots.Model;
 
 namespace Kv.Operator.StatusPage;
 
-/// <summary>Renders a cluster's snapshots: unfinished ones first, then the newest.</summary>
+/// <summary>Renders a table of up to five of a cluster's snapshots: first the unfinished snapshots, and then the newest
+/// finished snapshots.</summary>
 /// <param name="id">The HTML ID of the cluster's section.</param>
 /// <param name="cluster">The cluster's display name.</param>
 /// <param name="snapshots">All snapshots of the cluster.</param>
@@ -24,8 +25,8 @@ internal sealed class SnapshotTable(string id, string cluster, IReadOnlyList<V1K
             .. snapshots.OrderBy(SnapshotReport.IsOver).ThenByDescending(WhenOf)
                 .ThenBy(snapshot => snapshot.Name(), StringComparer.Ordinal).Take(RowsMax),
         ];
-        int left = snapshots.Count - shown.Length;
-        string caption = left == 0
+        int omitted = snapshots.Count - shown.Length;
+        string caption = omitted == 0
             ? $"Snapshots of {cluster}"
             : $"Snapshots of {cluster}: {shown.Length} of {snapshots.Count}";
         return Tables.Of($"{id}-snapshots", caption, Columns, shown.Select(Row));
@@ -43,6 +44,8 @@ internal sealed class SnapshotTable(string id, string cluster, IReadOnlyList<V1K
             SnapshotReport.Failed => DisplayFormat.YesOrNo(false, "", phase),
             _ => Markup.Of($"<strong>{phase}</strong>"),
         };
+        Markup locationOrMessage =
+            phase == SnapshotReport.Done ? DisplayFormat.Code(status.Location) : DisplayFormat.Text(status.Message);
         return
         [
             DisplayFormat.Text(snapshot.Name()),
@@ -51,7 +54,7 @@ internal sealed class SnapshotTable(string id, string cluster, IReadOnlyList<V1K
             status.Revision is { } revision ? Markup.Of($"{revision}") : DisplayFormat.Nothing,
             status.Size is { } size ? Markup.Of($"{DisplayFormat.Bytes(size)}") : DisplayFormat.Nothing,
             DisplayFormat.YesOrNo(status.Verified, "yes", "no"),
-            phase == SnapshotReport.Done ? DisplayFormat.Code(status.Location) : DisplayFormat.Text(status.Message),
+            locationOrMessage,
         ];
     }
 

@@ -27,24 +27,27 @@ public sealed class StatusPageEndpoints
     /// <summary>Signals that displayed data may have changed.</summary>
     public void OnChange() => _feed.OnChange();
 
-    /// <summary>Answers <c>/</c>.</summary>
+    /// <summary>Answers a request for <c>/</c> with the HTML of the status page.</summary>
     public async Task ShowAsync(HttpContext context)
     {
-        if (!IsRead(context))
+        if (!PrepareResponse(context))
             return;
         context.Response.ContentType = "text/html; charset=utf-8";
         if (HttpMethods.IsGet(context.Request.Method))
             await context.Response.WriteAsync(_feed.Read().View.Write().ToString(), context.RequestAborted);
     }
 
-    /// <summary>Answers <c>/events</c>.</summary>
+    /// <summary>Answers a request for <c>/events</c> with a stream of updates to the status page.</summary>
     public async Task StreamEventsAsync(HttpContext context)
     {
-        if (IsRead(context) && HttpMethods.IsGet(context.Request.Method))
+        bool isAllowed = PrepareResponse(context);
+        if (isAllowed && HttpMethods.IsGet(context.Request.Method))
             await _streams.ServeAsync(context);
     }
 
-    private static bool IsRead(HttpContext context)
+    /// <summary>Sets the security headers of the response, and checks the request's method. Returns true for GET and
+    /// HEAD. For any other method, sets the status 405 and returns false.</summary>
+    private static bool PrepareResponse(HttpContext context)
     {
         IHeaderDictionary headers = context.Response.Headers;
         headers.CacheControl = "no-store";

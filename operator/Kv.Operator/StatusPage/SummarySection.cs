@@ -7,7 +7,8 @@ namespace Kv.Operator.StatusPage;
 /// <param name="shown">The number of clusters on the page.</param>
 internal sealed class SummarySection(PageData data, int shown)
 {
-    /// <summary>The starter manifest from docs/start/install.md.</summary>
+    /// <summary>The command that the page suggests when there are no clusters yet. The manifest comes from
+    /// docs/start/install.md.</summary>
     private const string FirstCluster =
         """
         kubectl apply -f - <<EOF
@@ -26,13 +27,13 @@ internal sealed class SummarySection(PageData data, int shown)
     public Markup Write() => Markup.Of(
         $"""
         <section class="summary" aria-labelledby="summary"><h2 id="summary" class="unseen">Summary</h2>
-        {Process()}{Counts()}{Empty()}{More()}</section>
+        {OperatorState()}{Counts()}{NoClustersNote()}{OmittedClustersNote()}</section>
 
         """);
 
-    private Markup Process()
+    private Markup OperatorState()
     {
-        string part = data.Leads ? "This operator is the leader" : "This operator is on standby";
+        string role = data.Leads ? "This operator is the leader" : "This operator is on standby";
         string where = data.Namespaces.Count == 0
             ? "all namespaces"
             : $"the namespaces {string.Join(", ", data.Namespaces)}";
@@ -41,7 +42,7 @@ internal sealed class SummarySection(PageData data, int shown)
             : Markup.Empty;
         return Markup.Of(
             $"""
-            <p class="process">{part}. It watches {where}. Default node version: {data.DefaultVersion}.</p>{problem}
+            <p class="process">{role}. It watches {where}. Default node version: {data.DefaultVersion}.</p>{problem}
             """);
     }
 
@@ -56,17 +57,17 @@ internal sealed class SummarySection(PageData data, int shown)
             {ClusterStates.TextOf(state)}</li>
 
             """));
-        int serving = data.Clusters.Sum(cluster => MembersOf(cluster).Count(member => member.Healthy == true));
+        int healthyCount = data.Clusters.Sum(cluster => MembersOf(cluster).Count(member => member.Healthy == true));
         int members = data.Clusters.Sum(cluster => MembersOf(cluster).Count);
         string clusters = data.Clusters.Count == 1 ? "cluster" : "clusters";
         return Markup.Of(
             $"""
-            <p>{data.Clusters.Count} {clusters}, {serving} of {members} members healthy.</p>
+            <p>{data.Clusters.Count} {clusters}, {healthyCount} of {members} members healthy.</p>
             <ul class="counts">{lines}</ul>
             """);
     }
 
-    private Markup Empty()
+    private Markup NoClustersNote()
     {
         if (data.Clusters.Count > 0)
             return Markup.Empty;
@@ -85,14 +86,14 @@ internal sealed class SummarySection(PageData data, int shown)
             """);
     }
 
-    private Markup More()
+    private Markup OmittedClustersNote()
     {
-        int left = data.Clusters.Count - shown;
-        return left == 0
+        int omitted = data.Clusters.Count - shown;
+        return omitted == 0
             ? Markup.Empty
             : Markup.Of(
                 $"""
-                <p class="note">{left} more not shown; clusters with problems come first. To list all, run
+                <p class="note">{omitted} more not shown; clusters with problems come first. To list all, run
                 <code>kubectl get kvc -A</code>.</p>
                 """);
     }

@@ -3,11 +3,12 @@ namespace Kv.Operator.StatusPage;
 /// <summary>Renders an accessible table, with a caption and column and row headers.</summary>
 internal static class Tables
 {
-    /// <param name="id">The ID of the focusable wrapper that scrolls on narrow screens. The script uses it to find the
-    /// wrapper after an update.</param>
+    /// <param name="id">The HTML ID of the focusable element that wraps the table and scrolls on narrow screens. The
+    /// page's script uses the ID to find that element again after an update.</param>
     /// <param name="caption">The table's caption.</param>
     /// <param name="columns">The column headers.</param>
-    /// <param name="rows">One cell per column; the first is the row header.</param>
+    /// <param name="rows">The table's rows, each with one cell per column. The first cell of a row is the row's
+    /// header.</param>
     public static Markup Of(string id, string caption, IReadOnlyList<string> columns, IEnumerable<Markup[]> rows)
     {
         var heads = Markup.Join(columns.Select(column => Markup.Of($"""<th scope="col">{column}</th>""")));
@@ -22,7 +23,8 @@ internal static class Tables
             """);
     }
 
-    // On a phone, each cell gets its own line, with its label in front.
+    // Renders one table row. Each data cell carries its column's name in data-label, because on a phone the style sheet
+    // puts each cell on its own line, with that name in front.
     private static Markup Row(IReadOnlyList<string> columns, Markup[] cells)
     {
         IEnumerable<Markup> others =
