@@ -33,10 +33,10 @@ internal static class Program
         {
             case ["crds", .. string[] folder]:
                 return WriteDefinitions(folder);
-            case ["schedule", string fields]:
-                return PrintRuns(fields, timeZone: null);
-            case ["schedule", string fields, string timeZone]:
-                return PrintRuns(fields, timeZone);
+            case ["schedule", string cronExpression]:
+                return PrintRuns(cronExpression, timeZone: null);
+            case ["schedule", string cronExpression, string timeZone]:
+                return PrintRuns(cronExpression, timeZone);
             case ["probe", string url]:
                 return await HealthProbe.RunAsync(url, Console.Out, Console.Error);
             case ["--version" or "version"]:
@@ -63,12 +63,13 @@ internal static class Program
         return 0;
     }
 
-    /// <summary>Prints the next runs, using the operator's own cron parser and time zone data.</summary>
-    private static int PrintRuns(string fields, string? timeZone)
+    /// <summary>Prints the next three run times of a snapshot schedule, using the same cron parser and time zone data
+    /// as the running operator. Returns the process's exit code.</summary>
+    private static int PrintRuns(string cronExpression, string? timeZone)
     {
         try
         {
-            var schedule = CronSchedule.Parse(fields, timeZone);
+            var schedule = CronSchedule.Parse(cronExpression, timeZone);
             DateTimeOffset? next = schedule.Next(DateTimeOffset.UtcNow);
             for (int run = 0; run < RunsPrinted && next is { } time; run++, next = schedule.Next(time))
                 Console.Out.WriteLine(time.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ssZ", CultureInfo.InvariantCulture));
@@ -109,7 +110,8 @@ internal static class Program
             await app.StartAsync();
             await app.WaitForShutdownAsync();
 
-            // The host stops if a background service fails, but does not rethrow its exception.
+            // The host stops if a background service fails, but does not rethrow the service's exception. Awaiting the
+            // service's task rethrows the exception, so that the failure is logged and the exit code shows it.
             if (app.Services.GetRequiredService<OperatorService>().ExecuteTask is { IsCanceled: false } work)
                 await work;
             return 0;

@@ -9,9 +9,9 @@ using Kv.Operator.Clusters.Status;
 
 namespace Kv.Operator.Hosting;
 
-/// <summary>Per-cluster Prometheus metrics. They are read from the status at scrape time, so alerts always agree with
-/// <c>kubectl describe</c>, and standby replicas report the same values. Alerts depend on these names; do not change
-/// them.</summary>
+/// <summary>Publishes the Prometheus metrics of each cluster. The values are read from the cluster's status at scrape
+/// time, so alerts always agree with <c>kubectl describe</c>, and operator replicas that are not the leader report the
+/// same values. Do not change the metrics' names, because alerts depend on them.</summary>
 internal sealed class ClusterMetrics
 {
     private readonly Func<IReadOnlyList<V1KvCluster>> _clusters;
@@ -25,42 +25,42 @@ internal sealed class ClusterMetrics
     {
         (_clusters, _snapshots) = (clusters, snapshots);
         Observe(meter, "kvcluster_info", "Always 1. The version label is the lowest version among the members.", each =>
-            [One(each, 1, ("version", each.Status.Version ?? ""))]);
+            [Sample(each, 1, ("version", each.Status.Version ?? ""))]);
         Observe(meter, "kvcluster_release_info", "Always 1. The label is the lowest release among the members.", each =>
-            each.Status.Release is { } release ? [One(each, 1, ("release", release))] : []);
+            each.Status.Release is { } release ? [Sample(each, 1, ("release", release))] : []);
         Observe(meter, "kvcluster_ready", "1 if the cluster's Ready condition is true, otherwise 0.", each =>
-            [One(each, Is(each, "Ready") ? 1 : 0)]);
+            [Sample(each, IsTrue(each, "Ready") ? 1 : 0)]);
         Observe(meter, "kvcluster_condition", "1 if the condition is true, otherwise 0, by condition type.", each =>
             ConditionsOf(each).Select(condition =>
-                One(each, condition.Status == "True" ? 1 : 0, ("type", condition.Type))));
+                Sample(each, condition.Status == "True" ? 1 : 0, ("type", condition.Type))));
         Observe(meter, "kvcluster_degraded", "1 while the cluster is degraded, by reason.", each =>
             ConditionsOf(each).Where(condition => condition is { Type: "Degraded", Status: "True" })
-                .Select(condition => One(each, 1, ("reason", condition.Reason))));
+                .Select(condition => Sample(each, 1, ("reason", condition.Reason))));
         Observe(meter, "kvcluster_unavailable", "1 while the cluster has no quorum, by reason.", each =>
             ConditionsOf(each)
                 .Where(condition => condition is { Type: "Available", Status: "False" })
                 .Where(condition => condition.Reason is not (Conditions.Hibernated or Conditions.Standby))
-                .Select(condition => One(each, 1, ("reason", condition.Reason))));
+                .Select(condition => Sample(each, 1, ("reason", condition.Reason))));
         Observe(
             meter, "kvcluster_quorum_at_risk",
             "1 while the loss of one node or zone would cost the quorum, by reason.", each =>
                 ConditionsOf(each)
                     .Where(condition => condition is { Type: FaultTolerance.ConditionType, Status: "False" })
-                    .Select(condition => One(each, 1, ("reason", condition.Reason))));
+                    .Select(condition => Sample(each, 1, ("reason", condition.Reason))));
         Observe(meter, "kvcluster_members_wanted", "Desired number of voters (spec.replicas).", each =>
-            [One(each, each.Spec.Replicas)]);
+            [Sample(each, each.Spec.Replicas)]);
         Observe(meter, "kvcluster_members", "Number of members that have joined or are joining.", each =>
-            [One(each, each.Status.Replicas ?? 0)]);
+            [Sample(each, each.Status.Replicas ?? 0)]);
         Observe(meter, "kvcluster_members_healthy", "Number of healthy members.", each =>
-            [One(each, MembersOf(each).Count(member => member.Healthy == true))]);
+            [Sample(each, MembersOf(each).Count(member => member.Healthy == true))]);
         Observe(meter, "kvcluster_nodes", "Number of Kubernetes nodes that members run on.", each =>
-            [One(each, Distinct(MembersOf(each).Select(member => member.Node)))]);
+            [Sample(each, CountDistinct(MembersOf(each).Select(member => member.Node)))]);
         Observe(meter, "kvcluster_zones", "Number of known zones that members run in.", each =>
-            [One(each, Distinct(MembersOf(each).Select(member => member.Zone)))]);
+            [Sample(each, CountDistinct(MembersOf(each).Select(member => member.Zone)))]);
         Observe(
             meter, "kvcluster_certificates_expire_timestamp_seconds",
             "Unix time of the earliest certificate expiry. Absent if the cluster has no certificates.", each =>
-                each.Status.CertificatesExpireAt is { } end ? [One(each, Seconds(end))] : []);
+                each.Status.CertificatesExpireAt is { } end ? [Sample(each, Seconds(end))] : []);
         ObserveBackups(meter);
         ObserveArchives(meter);
         ObserveStandbys(meter);
@@ -68,9 +68,14 @@ internal sealed class ClusterMetrics
 
     private void ObserveStandbys(Meter meter)
     {
-        void ObserveTime(string name, string text, Func<KvStandbyStatus, DateTime?> read) => Observe(
-            meter, name, text, each => each.Status is { ClusterId: null, Standby: { } standby } &&
-                read(standby) is { } time ? [One(each, Seconds(time))] : []);
+        void ObserveTime(string name, string text, Func<KvStandbyStatus, DateTime?> read) =>
+            Observe(meter, name, text, cluster =>
+            {
+                // A cluster that has an ID has formed, and so is no longer a standby.
+                if (cluster.Status is not { ClusterId: null, Standby: { } standby })
+                    return [];
+                return read(standby) is { } time ? [Sample(cluster, Seconds(time))] : [];
+            });
         ObserveTime(
             "kvcluster_standby_as_of_timestamp_seconds",
             "Unix time up to which a standby has its source's writes.",
@@ -81,14 +86,14 @@ internal sealed class ClusterMetrics
             standby => standby.VerifiedAt);
         Observe(meter, "kvcluster_standby_following", "1 if a standby keeps up, otherwise 0, by reason.", each =>
             ConditionsOf(each).Where(condition => condition.Type == "Following")
-                .Select(condition => One(each, condition.Status == "True" ? 1 : 0, ("reason", condition.Reason))));
+                .Select(condition => Sample(each, condition.Status == "True" ? 1 : 0, ("reason", condition.Reason))));
     }
 
     private void ObserveArchives(Meter meter)
     {
         void ObserveTime(string name, string text, Func<KvArchiveStatus, DateTime?> read) => Observe(
             meter, name, text, each =>
-                each.Status.Archive is { } archive && read(archive) is { } time ? [One(each, Seconds(time))] : []);
+                each.Status.Archive is { } archive && read(archive) is { } time ? [Sample(each, Seconds(time))] : []);
         ObserveTime(
             "kvcluster_archive_from_timestamp_seconds",
             "Unix time from which the archive's current timeline can be restored.",
@@ -109,7 +114,7 @@ internal sealed class ClusterMetrics
             meter, "kvcluster_archive_unverified", "1 while the last trial restore has failed, by reason.", each =>
                 ConditionsOf(each)
                     .Where(condition => condition is { Type: ArchiveJobs.ConditionType, Status: "False" })
-                    .Select(condition => One(each, 1, ("reason", condition.Reason))));
+                    .Select(condition => Sample(each, 1, ("reason", condition.Reason))));
     }
 
     private void ObserveBackups(Meter meter)
@@ -119,39 +124,43 @@ internal sealed class ClusterMetrics
             "1 while the snapshot schedule has no recent successful snapshot, by reason.", each =>
                 ConditionsOf(each)
                     .Where(condition => condition is { Type: SchedulePlan.ConditionType, Status: "False" })
-                    .Select(condition => One(each, 1, ("reason", condition.Reason))));
+                    .Select(condition => Sample(each, 1, ("reason", condition.Reason))));
         Observe(
             meter, "kvcluster_last_snapshot_timestamp_seconds",
             "Unix time of the last successful snapshot, scheduled or manual. Absent if there is none.", each =>
-                LastSuccess(each) is { } last ? [One(each, Seconds(last))] : []);
+                LastSuccess(each) is { } last ? [Sample(each, Seconds(last))] : []);
         Observe(
             meter, "kvcluster_snapshots_failed",
             "Number of existing KvSnapshots that failed after the last successful one.", each =>
             {
                 DateTime last = LastSuccess(each) ?? DateTime.MinValue;
-                return [One(each, SnapshotsOf(each, SnapshotReport.Failed).Count(failed => failed > last))];
+                return [Sample(each, SnapshotTimesOf(each, SnapshotReport.Failed).Count(failed => failed > last))];
             });
     }
 
-    /// <summary>The time of the latest successful snapshot. Includes the schedule's status, which also covers deleted
-    /// snapshots.</summary>
+    /// <summary>Returns the time of the cluster's latest successful snapshot, or null if there is none. The schedule's
+    /// status is consulted too, because it remembers a success after the KvSnapshot has been deleted.</summary>
     private DateTime? LastSuccess(V1KvCluster cluster) =>
-        SnapshotsOf(cluster, SnapshotReport.Done).Append(cluster.Status.Snapshots?.LastSuccess).Max();
+        SnapshotTimesOf(cluster, SnapshotReport.Done).Append(cluster.Status.Snapshots?.LastSuccess).Max();
 
-    /// <summary>The completion times of the cluster's snapshots in the given phase. An unconfirmed one counts as
-    /// failed, so that the alerts fire.</summary>
-    private IEnumerable<DateTime?> SnapshotsOf(V1KvCluster cluster, string phase) => _snapshots(cluster)
+    /// <summary>Returns the completion times of the cluster's snapshots that are in the given phase. A snapshot whose
+    /// hash could not be compared with a member's hash counts as failed, so that the alerts fire.</summary>
+    private IEnumerable<DateTime?> SnapshotTimesOf(V1KvCluster cluster, string phase) => _snapshots(cluster)
         .Where(snapshot =>
             (SnapshotReport.IsUnconfirmed(snapshot) ? SnapshotReport.Failed : snapshot.Status?.Phase) == phase)
         .Select(snapshot => (DateTime?)SnapshotReport.TimeOf(snapshot));
 
     private static double Seconds(DateTime time) => (time.ToUniversalTime() - DateTime.UnixEpoch).TotalSeconds;
 
+    /// <summary>Creates a gauge whose measurements are read from every cluster each time the metrics are
+    /// collected.</summary>
     private void Observe(
         Meter meter, string name, string text, Func<V1KvCluster, IEnumerable<Measurement<double>>> read) =>
         meter.CreateObservableGauge(name, () => _clusters().SelectMany(read), description: text);
 
-    private static Measurement<double> One(
+    /// <summary>Builds a measurement that is labelled with the cluster's namespace and name, and with the given
+    /// labels.</summary>
+    private static Measurement<double> Sample(
         V1KvCluster cluster, double value, params (string Name, string Text)[] labels) =>
         new(
             value,
@@ -165,9 +174,9 @@ internal sealed class ClusterMetrics
 
     private static IEnumerable<KvMemberStatus> MembersOf(V1KvCluster cluster) => cluster.Status.Members ?? [];
 
-    private static bool Is(V1KvCluster cluster, string type) =>
+    private static bool IsTrue(V1KvCluster cluster, string type) =>
         ConditionsOf(cluster).Any(condition => condition.Type == type && condition.Status == "True");
 
-    private static int Distinct(IEnumerable<string?> places) =>
+    private static int CountDistinct(IEnumerable<string?> places) =>
         places.Where(place => !string.IsNullOrEmpty(place)).Distinct(StringComparer.Ordinal).Count();
 }

@@ -2,26 +2,29 @@ using Microsoft.Extensions.Hosting;
 
 namespace Kv.Operator.Hosting;
 
-/// <summary>Returns the memory that a burst of reconciles has left. The runtime would keep it for the next burst, which
-/// may be days away. It also does not see the native part of closed connections, which stays until they are collected.
-/// </summary>
+/// <summary>Forces a full garbage collection from time to time, to give the operating system back the memory that a
+/// burst of reconciles has used. The .NET runtime would keep that memory for the next burst, which may be days away.
+/// The runtime also does not count the native memory of closed connections, which is freed only when the connections
+/// are collected.</summary>
 internal sealed class HeapTrimmer(TimeProvider time) : BackgroundService
 {
     private const long GrowthMax = 48L << 20;
 
-    /// <summary>A collection stops all work, and takes long with many clusters. It gets this part of the time.
-    /// </summary>
-    private const int UsualPausePart = 50;
+    /// <summary>The time between two forced collections must be at least this many times the length of the last one, so
+    /// collections take about a fiftieth of the time at most. The limit is needed because a collection stops all work,
+    /// and takes long with many clusters.</summary>
+    private const int UsualRestFactor = 50;
 
-    /// <summary>The same after the process has grown by <see cref="GrowthMax"/>.</summary>
-    private const int GrownPausePart = 10;
+    /// <summary>Once the process has grown by more than <see cref="GrowthMax"/> bytes, the next forced collection waits
+    /// for only this many times the length of the last one.</summary>
+    private const int GrownRestFactor = 10;
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         using var timer = new PeriodicTimer(TimeSpan.FromSeconds(1), time);
-        var last = new Trim(time.GetTimestamp(), Pause: Interval / UsualPausePart, Environment.WorkingSet);
+        var last = new Trim(time.GetTimestamp(), Pause: Interval / UsualRestFactor, Environment.WorkingSet);
         while (await timer.WaitForNextTickAsync(stoppingToken))
         {
             if (!IsDue(last))
@@ -36,8 +39,12 @@ internal sealed class HeapTrimmer(TimeProvider time) : BackgroundService
     {
         TimeSpan rest = time.GetElapsedTime(last.EndedAt);
         bool hasGrown = Environment.WorkingSet - last.BytesLeft > GrowthMax;
-        return hasGrown ? rest >= last.Pause * GrownPausePart : rest >= Interval && rest >= last.Pause * UsualPausePart;
+        if (hasGrown)
+            return rest >= last.Pause * GrownRestFactor;
+        return rest >= Interval && rest >= last.Pause * UsualRestFactor;
     }
 
+    /// <summary>Describes a forced collection: the timestamp at which it ended, how long it stopped the process, and
+    /// the working set afterwards.</summary>
     private sealed record Trim(long EndedAt, TimeSpan Pause, long BytesLeft);
 }

@@ -64,7 +64,8 @@ internal static class OperatorHost
             .AddFilter("Microsoft", LogLevel.Error)
             .AddFilter("Microsoft.Extensions.Hosting", LogLevel.None); // Program logs why the host has stopped.
 
-        // Hosted services start in this order and stop in reverse, so the export sees every measurement.
+        // Telemetry is registered first, because hosted services start in the order of their registration and stop in
+        // reverse. The telemetry export therefore sees every measurement of the other services.
         if (telemetry.IsOn)
             OperatorTelemetry.AddTo(builder, telemetry);
         builder.Services
@@ -79,18 +80,20 @@ internal static class OperatorHost
         return builder.Build();
     }
 
-    /// <summary>Health and metrics can have different ports, so that metrics need not be exposed.</summary>
+    /// <summary>Adds the HTTP endpoints: the health checks, the metrics and the status page. The health checks can have
+    /// a port of their own, so that the kubelet can reach them without the metrics being exposed.</summary>
     public static void UseOperatorEndpoints(this WebApplication app)
     {
         OperatorOptions options = app.Services.Get<IOptions<OperatorOptions>>().Value;
         var runtime = app.Services.Get<OperatorRuntime>();
-        app.UseWhen(IsOn(options.HealthAddress), health =>
+        app.UseWhen(ArrivedOn(options.HealthAddress), health =>
             health.UseChecks("/healthz", runtime.Live).UseChecks("/readyz", runtime.Ready));
-        app.UseWhen(IsOn(options.MetricsAddress), metrics => metrics.UseMetrics(app.Services.Get<RuntimeMetrics>()));
+        app.UseWhen(ArrivedOn(options.MetricsAddress), metrics =>
+            metrics.UseMetrics(app.Services.Get<RuntimeMetrics>()));
         if (options.HasStatusPage)
         {
             StatusPageEndpoints page = CreateStatusPage(app.Services, options, app.Lifetime.ApplicationStopping);
-            app.UseWhen(IsOn(options.MetricsAddress), pages =>
+            app.UseWhen(ArrivedOn(options.MetricsAddress), pages =>
                 pages.UsePage("/", page.ShowAsync).UsePage("/events", page.StreamEventsAsync));
         }
 
@@ -102,12 +105,15 @@ internal static class OperatorHost
         });
     }
 
-    // As in Go and kv-node, 0.0.0.0 includes IPv6. Otherwise the probes of an IPv6-only pod would fail.
+    // Replaces the listen address 0.0.0.0 with one that also accepts IPv6, which is how Go programs and kv-node treat
+    // 0.0.0.0. Otherwise the probes of an IPv6-only pod would fail.
     private static IPEndPoint ForBothFamilies(IPEndPoint address) =>
         address.Address.Equals(IPAddress.Any) && Socket.OSSupportsIPv6 ? new(IPAddress.IPv6Any, address.Port) : address;
 
-    // With port 0 the two listeners cannot be distinguished, so both serve every path.
-    private static Func<HttpContext, bool> IsOn(IPEndPoint address) =>
+    // Returns a test for whether a request arrived on the port of the given listen address. With port 0, the system
+    // picks the port, so the test cannot distinguish the health listener from the metrics listener, and accepts every
+    // request.
+    private static Func<HttpContext, bool> ArrivedOn(IPEndPoint address) =>
         context => address.Port == 0 || context.Connection.LocalPort == address.Port;
 
     private static IServiceCollection AddKubernetes(this IServiceCollection all, OperatorOptions options) => all

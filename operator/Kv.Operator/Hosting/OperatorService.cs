@@ -21,8 +21,8 @@ using Microsoft.Extensions.Options;
 
 namespace Kv.Operator.Hosting;
 
-/// <summary>Runs the controllers for as long as the host runs. If it fails, for example because another replica has
-/// taken the lease, the host stops.</summary>
+/// <summary>Runs the controllers for as long as the host runs. If this service fails, for example because another
+/// replica has taken the leader lease, the host stops.</summary>
 internal sealed class OperatorService(
     IServiceProvider services,
     IOptions<OperatorOptions> options,
@@ -34,13 +34,15 @@ internal sealed class OperatorService(
 
     private readonly InformerOptions _followed = new() { Namespaces = options.Value.Namespaces };
 
-    /// <summary>Adds the controllers before the HTTP server starts, so that readiness covers all their caches.
-    /// </summary>
+    /// <summary>Registers the controllers and the metrics. This happens before the HTTP server starts, so that the
+    /// readiness check waits for the caches of all controllers.</summary>
     public override Task StartAsync(CancellationToken cancellationToken)
     {
-        AddClusters();
-        AddSnapshots();
-        _ = services.GetRequiredService<DeletionController>(); // These add themselves to the runtime.
+        AddClusterControllers();
+        AddBackupControllers();
+
+        // The constructors of these two controllers register them with the runtime, so resolving them is enough.
+        _ = services.GetRequiredService<DeletionController>();
         _ = services.GetRequiredService<UserControllers>();
         services.GetRequiredService<RuntimeMetrics>().Meter.CreateObservableGauge(
             "kv_operator_build_info",
@@ -58,7 +60,8 @@ internal sealed class OperatorService(
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        // A process that cannot open its ports must not take the lease.
+        // Leader election waits until the HTTP server has started, because a process that cannot open its ports must
+        // not take the leader lease.
         var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var registered = lifetime.ApplicationStarted.Register(started.SetResult);
         await started.Task.WaitAsync(stoppingToken);
@@ -67,23 +70,24 @@ internal sealed class OperatorService(
         Log.Started(logger, options.Value.Defaults.DefaultVersion, namespaces, Releases.Current);
         using var electionClient = ActivatorUtilities.CreateInstance<KubernetesApiClient>(services);
 
-        // The stopping token is cancelled only after the HTTP server has stopped, which a slow client can delay.
+        // The runtime stops on ApplicationStopping instead of stoppingToken, because stoppingToken is cancelled only
+        // after the HTTP server has stopped, which a slow client can delay.
         await runtime.RunAsync(electionClient, lifetime.ApplicationStopping);
     }
 
-    private void AddClusters()
+    private void AddClusterControllers()
     {
         var cached = services.GetRequiredService<CachedObjects>();
         var client = services.GetRequiredService<IKubernetesClient>();
         var controller = services.GetRequiredService<KvClusterController>();
-        var how = new ControllerOptions
+        var controllerOptions = new ControllerOptions
         {
             Name = "kvcluster",
             Workers = options.Value.Workers,
-            ReconcileMax = TimeSpan.FromMinutes(6), // defragmenting a large database is slow
+            ReconcileMax = TimeSpan.FromMinutes(6), // A pass may defragment a large database, which is slow.
             Informer = cached.Clusters,
         };
-        runtime.AddController(controller, how, builder => builder
+        runtime.AddController(controller, controllerOptions, builder => builder
             .Prefer(cached.NeedsRepair)
             .AddFinalizer(Names.Finalizer, new UninstallGuard(client, controller))
             .Watches<V1Pod>(cached.Parts, CachedObjects.ClusterOf)
@@ -91,7 +95,9 @@ internal sealed class OperatorService(
             .Watches<V1Service>(cached.PresentParts, CachedObjects.ClusterOf)
             .Watches<V1PodDisruptionBudget>(cached.PresentParts, CachedObjects.ClusterOf)
 
-            // A revocation needs a member, so after the operator's start it must not wait for its cluster's turn.
+            // A change to a KvUser also triggers a pass of the user's cluster. Revoking a user's access needs a running
+            // member, so after the operator starts, the revocation must not wait for the cluster's turn among the
+            // routine passes.
             .Watches<V1KvUser>(
                 _followed with { IsOptional = true },
                 user => [new ObjectKey(user.Namespace(), user.Spec.Cluster)],
@@ -112,31 +118,36 @@ internal sealed class OperatorService(
                 change => change.Type == WatchEventType.Deleted));
     }
 
-    private void AddSnapshots()
+    private void AddBackupControllers()
     {
         var snapshots = services.GetRequiredService<KvSnapshotController>();
-        var how = new ControllerOptions
+        var controllerOptions = new ControllerOptions
         {
             Name = "kvsnapshot",
             Informer = _followed,
         };
-        runtime.AddController(snapshots, how, builder => builder
+        runtime.AddController(snapshots, controllerOptions, builder => builder
             .Prefer(snapshot => !CacheShrinker.IsSettled(snapshot))
             .AddFinalizer(SnapshotNames.Finalizer, snapshots)
             .Owns<V1Job>(_followed with { LabelSelector = ToolJob.Label }));
 
         var schedules = services.GetRequiredService<SnapshotScheduleController>();
-        how = new ControllerOptions { Name = "snapshotschedule", Informer = _followed };
-        runtime.AddController(schedules, how, builder =>
+        controllerOptions = new ControllerOptions { Name = "snapshotschedule", Informer = _followed };
+        runtime.AddController(schedules, controllerOptions, builder =>
         {
             builder.Filter = SnapshotScheduleController.Matters;
             builder.Prefer(SnapshotScheduleController.IsRunDue);
             builder.Watches<V1KvSnapshot>(_followed, SnapshotScheduleController.ClusterOf);
         });
 
-        how = new ControllerOptions { Name = "archive", Informer = _followed, Workers = options.Value.Workers };
+        controllerOptions = new ControllerOptions
+        {
+            Name = "archive",
+            Informer = _followed,
+            Workers = options.Value.Workers,
+        };
         var archives = new ArchiveController(services.GetRequiredService<ArchiveReconciler>());
-        runtime.AddController(archives, how, builder =>
+        runtime.AddController(archives, controllerOptions, builder =>
         {
             builder.Filter = SnapshotScheduleController.Matters;
             builder.Prefer(ArchiveController.IsFailing);

@@ -11,8 +11,8 @@ using OpenTelemetry.Trace;
 
 namespace Kv.Operator.Hosting;
 
-/// <summary>Adds OTLP export to the host. No other class uses OpenTelemetry, so its assemblies are loaded only if
-/// export is enabled.</summary>
+/// <summary>Adds the export of traces and metrics over OTLP to the host. No other class uses OpenTelemetry, so the
+/// OpenTelemetry assemblies are loaded only if export is enabled.</summary>
 internal sealed class OperatorTelemetry(TracerProvider? traces = null, MeterProvider? metrics = null) : IHostedService
 {
     public static void AddTo(IHostApplicationBuilder host, TelemetrySettings settings)
@@ -38,8 +38,8 @@ internal sealed class OperatorTelemetry(TracerProvider? traces = null, MeterProv
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <summary>Makes the last export while the instruments still exist, without waiting for a hung collector.
-    /// </summary>
+    /// <summary>Exports the remaining traces and metrics at shutdown, while the instruments still exist. The export has
+    /// a time limit, so that a hung collector cannot keep the process from exiting.</summary>
     public Task StopAsync(CancellationToken cancellationToken)
     {
         int limit = (int)TelemetryExport.FlushMax.TotalMilliseconds;

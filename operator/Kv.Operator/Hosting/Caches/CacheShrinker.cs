@@ -7,26 +7,28 @@ using Kv.Operator.Backups.Snapshots.Model;
 
 namespace Kv.Operator.Hosting.Caches;
 
-/// <summary>Keeps the caches small. Whatever changes or deletes something reads its objects from the API server, so a
-/// cached object needs only what decides that nothing is to be done, and what the metrics and the page show.</summary>
+/// <summary>Reduces the memory that finished KvSnapshots take in the informer cache. Code that changes or deletes an
+/// object first reads the object from the API server. So a cached snapshot needs only the fields that show that there
+/// is nothing to do, and the fields that the metrics and the status page show.</summary>
 internal sealed class CacheShrinker
 {
     private const int SharedMax = 10_000;
 
-    /// <summary>It exists only in the cache. A colon keeps the API server from accepting it in a real object.
-    /// </summary>
+    /// <summary>The annotation that identifies a shrunken snapshot. The annotation exists only in the cache. Its key
+    /// contains a colon, so the API server would never accept the key in a real object.</summary>
     private const string SettledAnnotation = "cache:settled";
 
     private static readonly Dictionary<string, string> OnlySettled = new() { [SettledAnnotation] = "" };
 
     private readonly ConcurrentDictionary<(Type Type, string Json), object> _shared = new();
 
-    /// <summary>Whether a cached snapshot was finished and up to date; see <see cref="SnapshotReconciler.IsSettled"/>.
-    /// </summary>
+    /// <summary>Whether the snapshot was finished and up to date when it entered the cache, as
+    /// <see cref="SnapshotReconciler.IsSettled"/> defines it.</summary>
     public static bool IsSettled(V1KvSnapshot cached) => cached.GetAnnotation(SettledAnnotation) is not null;
 
-    /// <summary>Each cluster keeps dozens of finished snapshots, which differ in little but their names and times.
-    /// </summary>
+    /// <summary>Drops the annotations and most status fields of a finished snapshot, and makes the snapshot share its
+    /// labels and spec with equal snapshots. The saving is large, because each cluster keeps dozens of finished
+    /// snapshots, which differ in little but their names and times.</summary>
     public void Shrink(V1KvSnapshot snapshot)
     {
         if (!SnapshotReconciler.IsSettled(snapshot) || snapshot.DeletionTimestamp() is not null)
@@ -50,6 +52,7 @@ internal sealed class CacheShrinker
         };
     }
 
+    /// <summary>Returns one shared instance for all values that have the same type and JSON.</summary>
     private T Share<T>(T value)
         where T : class?
     {

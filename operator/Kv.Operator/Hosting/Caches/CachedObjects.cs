@@ -15,8 +15,8 @@ public sealed class CachedObjects : IClusterObjects
 {
     private const string ByCluster = "cluster";
 
-    /// <summary>Without this cache, a storage class that forbids expansion would be fetched on every reconcile.
-    /// </summary>
+    /// <summary>How long the operator remembers whether a storage class allows volume expansion. Without that memory, a
+    /// class that forbids a wanted expansion would be fetched from the API server on every reconcile.</summary>
     private static readonly TimeSpan ClassesKeptFor = TimeSpan.FromMinutes(1);
 
     private readonly Informer<V1KvCluster> _clusters;
@@ -32,7 +32,7 @@ public sealed class CachedObjects : IClusterObjects
     /// <param name="runtime">Provides and starts the informers.</param>
     /// <param name="namespaces">The watched namespaces; empty for all.</param>
     /// <param name="live">Reads objects that are needed too rarely for an informer.</param>
-    /// <param name="clock">Expires the cached results of those reads.</param>
+    /// <param name="clock">The clock by which the remembered answers about storage classes expire.</param>
     public CachedObjects(
         OperatorRuntime runtime, IReadOnlyList<string> namespaces, IClusterObjects live, TimeProvider clock)
     {
@@ -53,37 +53,42 @@ public sealed class CachedObjects : IClusterObjects
         _budgets = runtime.GetInformer<V1PodDisruptionBudget>(PresentParts);
     }
 
-    /// <summary>Selects the clusters to watch.</summary>
+    /// <summary>The informer options that select the KvClusters to watch.</summary>
     public InformerOptions Clusters { get; }
 
-    /// <summary>An installation with the CRDs or the roles of an earlier release has no KvRestores.</summary>
+    /// <summary>The informer options for KvRestores. The informer is optional, because an installation with the CRDs or
+    /// the roles of an earlier release cannot list KvRestores.</summary>
     public InformerOptions Restores { get; }
 
-    /// <summary>Selects the pods and claims to watch.</summary>
+    /// <summary>The informer options that select the pods and claims of all clusters, by their cluster label.</summary>
     public InformerOptions Parts { get; }
 
-    /// <summary>Selects the objects that are watched only for their existence.</summary>
+    /// <summary>The informer options for Services and PodDisruptionBudgets. Only their metadata is cached, because the
+    /// operator watches only whether they exist.</summary>
     public InformerOptions PresentParts { get; }
 
-    /// <summary>Maps an object to its cluster by label, because claims have no owner reference.</summary>
+    /// <summary>Returns the key of the cluster that an object belongs to, or no key if the object has no cluster label.
+    /// The label is used instead of the owner reference, because claims have no owner reference.</summary>
     public static IEnumerable<ObjectKey> ClusterOf<TEntity>(TEntity entity)
         where TEntity : k8s.IKubernetesObject<V1ObjectMeta> =>
         entity.GetLabel(Names.Cluster) is { } cluster ? [new ObjectKey(entity.Namespace(), cluster)] : [];
 
     public int CountClusters() => _clusters.Count;
 
-    /// <summary>Whether the status or the pods show that something is wrong, or a restore is under way.</summary>
+    /// <summary>Whether a cluster's pass should go ahead of the routine passes, because the cached status or pods show
+    /// a problem or an unfinished change, or because a restore is under way.</summary>
     public bool NeedsRepair(V1KvCluster cluster)
     {
         string key = KeyOf(cluster.Namespace() ?? "", cluster.Name());
         if (!_restores.ByIndex(ByCluster, key).All(RestoreReader.IsOver))
             return true;
 
-        int ready = _pods.ByIndex(ByCluster, key).Count(pod =>
+        int readyPods = _pods.ByIndex(ByCluster, key).Count(pod =>
             pod.Status.Conditions?.Any(each => each is { Type: "Ready", Status: "True" }) == true);
         bool isIdleOnPurpose = cluster.Status is { Phase: "Standby" or "Hibernated" or "Paused", Problems: null } &&
             cluster.Status.ObservedGeneration == cluster.Generation();
-        return !(cluster.IsSettled() || isIdleOnPurpose) || ready < cluster.Status.ReadyReplicas;
+        bool isAtRest = cluster.IsSettled() || isIdleOnPurpose;
+        return !isAtRest || readyPods < cluster.Status.ReadyReplicas;
     }
 
     public Task<V1KvCluster?> FindAsync(string @namespace, string name, CancellationToken cancellationToken) =>

@@ -3,13 +3,15 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Hosting.Caches;
 
-/// <summary>Drops what other tools store in the objects that users write, which can be hundreds of kilobytes each.
-/// A list would hold that for hundreds of objects, and a pass would copy it many times. The stored object keeps it,
-/// because the operator sends only the fields that it changes.</summary>
+/// <summary>Drops the managed fields and other tools' long annotations from the operator's in-memory copies of its
+/// custom resources. That metadata can be hundreds of kilobytes per object. A list would hold it for hundreds of
+/// objects, and a reconcile pass would copy it many times. The object in the API server keeps the metadata, because the
+/// operator sends only the fields that it changes.</summary>
 internal static class UnusedMetadata
 {
-    /// <summary>The operator reads no longer annotation of another tool. kubectl's copy of a manifest can be longer.
-    /// </summary>
+    /// <summary>Another tool's annotation is dropped if its value is longer than this limit. The annotations that the
+    /// operator reads from other tools are all shorter, whereas kubectl's copy of the last applied manifest can be
+    /// longer.</summary>
     private const int AnnotationLengthMax = 1024;
 
     public static void Drop(IMetadata<V1ObjectMeta> entity)

@@ -29,7 +29,7 @@ public sealed record OperatorOptions
         Flags of kv-operator:
         """;
 
-    /// <summary>The watched namespaces; empty for all.</summary>
+    /// <summary>The namespaces that the operator watches. An empty list means all namespaces.</summary>
     public IReadOnlyList<string> Namespaces { get; init; } = [];
 
     public IPEndPoint HealthAddress { get; init; } = new(IPAddress.Any, 8081);
@@ -41,10 +41,12 @@ public sealed record OperatorOptions
 
     public bool ElectsLeader { get; init; } = true;
 
-    /// <summary>The namespace of the leader election Lease; empty for the operator's own.</summary>
+    /// <summary>The namespace of the leader election Lease. An empty string means the operator's own
+    /// namespace.</summary>
     public string LeaseNamespace { get; init; } = "";
 
-    /// <summary>The kubeconfig path; empty for the default kubeconfig or the in-cluster configuration.</summary>
+    /// <summary>The path of the kubeconfig. An empty string means the default kubeconfig or the in-cluster
+    /// configuration.</summary>
     public string KubeConfig { get; init; } = "";
 
     public int Workers { get; init; } = 32;
@@ -58,8 +60,8 @@ public sealed record OperatorOptions
     /// <summary>A rolling update stops if an updated pod is not healthy within this time.</summary>
     public TimeSpan RollDeadline { get; init; } = new PlanTimeouts().RollDeadline;
 
-    /// <summary>The delay between the steps of a CA rotation. It must give every process time to reload its
-    /// certificates.</summary>
+    /// <summary>The delay between the steps of a CA rotation. The delay must be long enough for every process to reload
+    /// its certificates.</summary>
     public TimeSpan TrustSettling { get; init; } = AuthorityPlan.DefaultSettling;
 
     public OperatorDefaults Defaults { get; init; } = new();
@@ -121,7 +123,9 @@ public sealed record OperatorOptions
             (options, text) => options with { Defaults = options.Defaults with { MemberAddress = text } }),
     ];
 
-    /// <summary>Parses the options and collects all errors instead of stopping at the first.</summary>
+    /// <summary>Reads the options from the environment variables and then from the arguments, so that a flag overrides
+    /// its variable. Every unknown flag and invalid value is reported in <paramref name="problems"/>, instead of only
+    /// the first.</summary>
     public static OperatorOptions Parse(
         IReadOnlyList<string> arguments, Func<string, string?> environment, out IReadOnlyList<string> problems)
     {
@@ -143,8 +147,8 @@ public sealed record OperatorOptions
                 found.Add($"Unknown flag {parts[0]}.");
             else if (parts.Length == 2)
                 options = Apply(options, parts[0], parts[1], flag.Set, found);
-            else if (++index < arguments.Count)
-                options = Apply(options, parts[0], arguments[index], flag.Set, found);
+            else if (index + 1 < arguments.Count)
+                options = Apply(options, parts[0], arguments[++index], flag.Set, found);
             else
                 found.Add($"The flag {parts[0]} needs a value.");
         }
@@ -153,6 +157,8 @@ public sealed record OperatorOptions
         return options;
     }
 
+    /// <summary>Returns the options with one value set. If the value is invalid, adds a message to the problems and
+    /// returns the options unchanged.</summary>
     private static OperatorOptions Apply(
         OperatorOptions options,
         string name,

@@ -7,7 +7,8 @@ using Kv.Operator.Clusters.Status;
 
 namespace Kv.Operator.Hosting.Controllers;
 
-/// <summary>The controller for the archives of clusters.</summary>
+/// <summary>The controller that reconciles each cluster's archive, which is the continuous backup of the cluster's
+/// log.</summary>
 public sealed class ArchiveController(ArchiveReconciler reconciler) : ClusterPartController(
     cluster => cluster.Spec.Archive is not null || cluster.Status?.Archive is not null)
 {
@@ -30,7 +31,9 @@ public sealed class ArchiveController(ArchiveReconciler reconciler) : ClusterPar
         if (RoutineWork.IsCurrent)
             return await reconciler.PollAsync(cached, token);
 
-        // One bucket can fail for a whole fleet. Those archives lead their queue, but their requests yield to repairs.
+        // A failing archive is reconciled before the other archives, but its API requests are sent at routine priority.
+        // One broken bucket can make the archives of all clusters fail, and their requests must not delay the repair of
+        // a cluster.
         RoutineWork.IsCurrent = IsFailing(cached);
         return await reconciler.ReconcileAsync(cached.Namespace() ?? "", cached.Name(), token);
     }

@@ -6,7 +6,8 @@ namespace Kv.Operator.Hosting.Controllers;
 
 /// <summary>The controller for an optional feature of a cluster, such as its archive. The feature owns its own fields
 /// in the cluster's status.</summary>
-/// <param name="hasPart">Whether a cluster uses the feature. Other clusters are skipped, to save API requests.</param>
+/// <param name="hasPart">Tells whether a cluster uses the feature. Clusters that do not are skipped, to save API
+/// requests.</param>
 public abstract class ClusterPartController(Func<V1KvCluster, bool> hasPart) : IEntityController<V1KvCluster>
 {
     public async Task<ReconciliationResult<V1KvCluster>> ReconcileAsync(
@@ -14,12 +15,13 @@ public abstract class ClusterPartController(Func<V1KvCluster, bool> hasPart) : I
     {
         try
         {
-            TimeSpan? again = hasPart(entity) ? await ReconcilePartAsync(entity, cancellationToken) : null;
-            return ReconciliationResult<V1KvCluster>.Success(entity, again);
+            TimeSpan? requeueAfter = hasPart(entity) ? await ReconcilePartAsync(entity, cancellationToken) : null;
+            return ReconciliationResult<V1KvCluster>.Success(entity, requeueAfter);
         }
         catch (KubernetesException exception) when (exception.IsConflict)
         {
-            // The cluster controller writes the same status, most often while the cluster forms.
+            // The write conflicted with the main cluster controller, which writes the same status, most often while the
+            // cluster forms. The pass is repeated shortly.
             return ReconciliationResult<V1KvCluster>.Success(entity, TimeSpan.FromMilliseconds(200));
         }
     }
@@ -28,6 +30,7 @@ public abstract class ClusterPartController(Func<V1KvCluster, bool> hasPart) : I
         V1KvCluster entity, CancellationToken cancellationToken) =>
         Task.FromResult(ReconciliationResult<V1KvCluster>.Success(entity));
 
-    /// <returns>The requeue delay; null for no requeue.</returns>
+    /// <returns>The delay until the feature should be reconciled again, or null if no further pass needs to be
+    /// scheduled.</returns>
     protected abstract Task<TimeSpan?> ReconcilePartAsync(V1KvCluster cached, CancellationToken token);
 }

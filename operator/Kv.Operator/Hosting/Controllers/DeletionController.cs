@@ -12,7 +12,8 @@ using Microsoft.Extensions.Options;
 
 namespace Kv.Operator.Hosting.Controllers;
 
-/// <summary>Connects a <see cref="DeletionWatch"/> to the runtime: passes it the deletions that the leader sees,
+/// <summary>Connects the <see cref="DeletionWatch"/>, which cleans up after deleted objects without a finalizer, to the
+/// controller runtime. This class reports the deletions of clusters and snapshots while this replica is the leader,
 /// retries their cleanup, and follows the Jobs that delete snapshot files.</summary>
 internal sealed class DeletionController : IEntityController<V1Job>, IAsyncDisposable
 {
@@ -28,8 +29,8 @@ internal sealed class DeletionController : IEntityController<V1Job>, IAsyncDispo
     {
         _deletions = deletions;
         var followed = new InformerOptions { Namespaces = settings.Value.Namespaces };
-        Follow<V1KvCluster>(runtime, followed);
-        Follow<V1KvSnapshot>(runtime, followed);
+        ReportChangesOf<V1KvCluster>(runtime, followed);
+        ReportChangesOf<V1KvSnapshot>(runtime, followed);
         var options = new ControllerOptions
         {
             Name = "snapshotdeletion",
@@ -45,8 +46,9 @@ internal sealed class DeletionController : IEntityController<V1Job>, IAsyncDispo
     public Task<ReconciliationResult<V1Job>> DeletedAsync(V1Job entity, CancellationToken cancellationToken) =>
         Task.FromResult(ReconciliationResult<V1Job>.Success(entity));
 
-    /// <summary>Makes a last attempt, because the next leader does not know of these deletions. This is safe without
-    /// the lease: the cleanup touches only objects that still belong to the deleted owner.</summary>
+    /// <summary>Makes a last attempt at the pending cleanups before the process stops, because the next leader does not
+    /// know of these deletions. The attempt is safe without the leader lease, because a cleanup touches only objects
+    /// that still belong to the deleted owner.</summary>
     public async ValueTask DisposeAsync()
     {
         _timer.Dispose();
@@ -55,11 +57,12 @@ internal sealed class DeletionController : IEntityController<V1Job>, IAsyncDispo
         _stop.Dispose();
     }
 
-    private void Follow<TEntity>(OperatorRuntime runtime, InformerOptions options)
+    private void ReportChangesOf<TEntity>(OperatorRuntime runtime, InformerOptions options)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
         runtime.GetInformer<TEntity>(options).OnChange(change =>
         {
-            if (runtime.Working.IsCompleted)
+            bool isLeader = runtime.Working.IsCompleted;
+            if (isLeader)
                 _deletions.Observe(change);
         });
 

@@ -20,18 +20,21 @@ public sealed class KvClusterController(
     ILogger logger)
     : IEntityController<V1KvCluster>, IEntityFinalizer<V1KvCluster>
 {
-    /// <summary>The retry delay after the cluster rejects a change. Retrying sooner would not help.</summary>
+    /// <summary>The retry delay after a member has rejected a call from the operator. Retrying sooner would not help.
+    /// The same delay applies to a cluster that is being finalized, if its pass asks for no other.</summary>
     private static readonly TimeSpan AfterRefusal = TimeSpan.FromSeconds(1);
 
-    /// <summary>Long, because this is the only write to a cluster at rest, and every watcher of it sees each one.
-    /// </summary>
-    private static readonly TimeSpan BetweenStamps = TimeSpan.FromMinutes(5);
+    /// <summary>How often status.observedAt is renewed. The interval is long, because the renewal is the only write to
+    /// an idle cluster, and every client that watches the KvCluster receives each write.</summary>
+    private static readonly TimeSpan ObservedAtInterval = TimeSpan.FromMinutes(5);
 
     public Task<ReconciliationResult<V1KvCluster>> ReconcileAsync(
         V1KvCluster entity, CancellationToken cancellationToken) =>
-        PassAsync(entity, otherwise: null, cancellationToken);
+        PassAsync(entity, defaultDelay: null, cancellationToken);
 
-    /// <summary>Always requeues, because only the plan removes the finalizer, once cleanup is complete.</summary>
+    /// <summary>Runs a reconcile pass for a cluster that is being deleted. The result always asks for a requeue, so
+    /// that the runtime leaves the finalizer in place. The pass itself removes the finalizer once the cleanup is
+    /// complete.</summary>
     public Task<ReconciliationResult<V1KvCluster>> FinalizeAsync(
         V1KvCluster entity, CancellationToken cancellationToken) => PassAsync(entity, AfterRefusal, cancellationToken);
 
@@ -43,14 +46,14 @@ public sealed class KvClusterController(
     }
 
     private async Task<ReconciliationResult<V1KvCluster>> PassAsync(
-        V1KvCluster entity, TimeSpan? otherwise, CancellationToken cancellationToken)
+        V1KvCluster entity, TimeSpan? defaultDelay, CancellationToken cancellationToken)
     {
         try
         {
-            TimeSpan? again = await PassAsync(entity.Namespace() ?? "", entity.Name(), cancellationToken);
-            if (again is { } pause)
-                await StampAsync(entity, pause, cancellationToken);
-            return ReconciliationResult<V1KvCluster>.Success(entity, again ?? otherwise);
+            TimeSpan? delay = await RunReconcilersAsync(entity.Namespace() ?? "", entity.Name(), cancellationToken);
+            if (delay is { } untilNextPass)
+                await RenewObservedAtAsync(entity, untilNextPass, cancellationToken);
+            return ReconciliationResult<V1KvCluster>.Success(entity, delay ?? defaultDelay);
         }
         catch (KubernetesException exception) when (exception.IsConflict)
         {
@@ -59,31 +62,36 @@ public sealed class KvClusterController(
         }
     }
 
-    /// <summary>A restore may be the remedy for a cluster that rejects every call, so it goes on after that too.
-    /// </summary>
-    private async Task<TimeSpan?> PassAsync(string @namespace, string name, CancellationToken cancellationToken)
+    /// <summary>Reconciles the cluster, then its standby or switchover tasks, and then its KvRestores. The later steps
+    /// run even if a member has rejected a call, because a restore may be the remedy for a cluster that rejects every
+    /// call. Returns the shortest requeue delay that a step asks for, or null if no step asks for a requeue.</summary>
+    private async Task<TimeSpan?> RunReconcilersAsync(
+        string @namespace, string name, CancellationToken cancellationToken)
     {
-        TimeSpan? again;
+        TimeSpan? delay;
         try
         {
-            again = await reconciler.ReconcileAsync(@namespace, name, cancellationToken);
+            delay = await reconciler.ReconcileAsync(@namespace, name, cancellationToken);
         }
         catch (MemberCallException exception)
         {
             Log.MemberRefused(logger, $"{@namespace}/{name}", exception.Message);
-            again = AfterRefusal;
+            delay = AfterRefusal;
         }
 
-        TimeSpan? ofSite = await sites.ReconcileAsync(@namespace, name, cancellationToken);
-        return new[] { again, ofSite, await restores.ReconcileAsync(@namespace, name, cancellationToken) }.Min();
+        TimeSpan? siteDelay = await sites.ReconcileAsync(@namespace, name, cancellationToken);
+        TimeSpan? restoreDelay = await restores.ReconcileAsync(@namespace, name, cancellationToken);
+        return new[] { delay, siteDelay, restoreDelay }.Min();
     }
 
-    /// <summary>Renews status.observedAt, whose age shows that no operator is watching the cluster.</summary>
-    /// <param name="pause">The time until the next pass, by which the stamp must not have become too old.</param>
-    private async Task StampAsync(V1KvCluster cluster, TimeSpan pause, CancellationToken cancellationToken)
+    /// <summary>Renews status.observedAt if the timestamp would become too old before the next pass. An old timestamp
+    /// tells a reader that no operator is watching the cluster.</summary>
+    /// <param name="untilNextPass">The time until the cluster's next pass.</param>
+    private async Task RenewObservedAtAsync(
+        V1KvCluster cluster, TimeSpan untilNextPass, CancellationToken cancellationToken)
     {
         DateTime now = TimeProvider.System.GetUtcNow().UtcDateTime;
-        if (cluster.Status.ObservedAt is not { } last || now + pause - last < BetweenStamps)
+        if (cluster.Status.ObservedAt is not { } last || now + untilNextPass - last < ObservedAtInterval)
             return;
         try
         {
@@ -91,7 +99,8 @@ public sealed class KvClusterController(
         }
         catch (KubernetesException exception) when (exception.IsConflict || exception.IsNotFound)
         {
-            // The pass has just changed the cluster. The next one tries again.
+            // The KvCluster has changed or disappeared since it was cached, usually through the pass that has just run.
+            // The next pass tries to renew the timestamp again.
         }
     }
 }

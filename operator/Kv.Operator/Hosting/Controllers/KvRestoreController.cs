@@ -4,7 +4,8 @@ using Kv.Operator.Backups.Restores;
 
 namespace Kv.Operator.Hosting.Controllers;
 
-/// <summary>The controller for KvRestores that have no cluster. All others are reconciled with their cluster.</summary>
+/// <summary>The controller that ends a KvRestore whose cluster does not exist. Every other KvRestore is reconciled by
+/// <see cref="KvClusterController"/>, together with its cluster.</summary>
 public sealed class KvRestoreController(RestoreReconciler reconciler) : IEntityController<V1KvRestore>
 {
     public async Task<ReconciliationResult<V1KvRestore>> ReconcileAsync(

@@ -14,21 +14,27 @@ public sealed class KvSnapshotController(SnapshotReconciler reconciler)
     public async Task<ReconciliationResult<V1KvSnapshot>> ReconcileAsync(
         V1KvSnapshot entity, CancellationToken cancellationToken)
     {
-        // Skip finished snapshots, so that refilling the cache does not cost one API request for each.
-        bool isAtRest = CacheShrinker.IsSettled(entity) && entity.HasFinalizer(SnapshotNames.Finalizer) ==
-            await reconciler.NeedsFinalizerAsync(entity, cancellationToken);
-        TimeSpan? again = isAtRest
-            ? null
-            : await reconciler.ReconcileAsync(entity.Namespace() ?? "", entity.Name(), cancellationToken);
-        return ReconciliationResult<V1KvSnapshot>.Success(entity, again);
+        // A finished snapshot is skipped unless its finalizer must be added or removed. Otherwise refilling the cache
+        // would cost one API request for each snapshot.
+        if (CacheShrinker.IsSettled(entity))
+        {
+            bool hasFinalizer = entity.HasFinalizer(SnapshotNames.Finalizer);
+            bool needsFinalizer = await reconciler.NeedsFinalizerAsync(entity, cancellationToken);
+            if (hasFinalizer == needsFinalizer)
+                return ReconciliationResult<V1KvSnapshot>.Success(entity);
+        }
+
+        TimeSpan? delay = await reconciler.ReconcileAsync(entity.Namespace() ?? "", entity.Name(), cancellationToken);
+        return ReconciliationResult<V1KvSnapshot>.Success(entity, delay);
     }
 
-    /// <summary>Always requeues, because only the snapshot reconciler removes the finalizer.</summary>
+    /// <summary>Reconciles a snapshot that is being deleted. The result always asks for a requeue, so that the runtime
+    /// leaves the finalizer in place. The snapshot reconciler itself removes the finalizer.</summary>
     public async Task<ReconciliationResult<V1KvSnapshot>> FinalizeAsync(
         V1KvSnapshot entity, CancellationToken cancellationToken)
     {
-        TimeSpan? again = await reconciler.ReconcileAsync(entity.Namespace() ?? "", entity.Name(), cancellationToken);
-        return ReconciliationResult<V1KvSnapshot>.Success(entity, again ?? TimeSpan.FromSeconds(1));
+        TimeSpan? delay = await reconciler.ReconcileAsync(entity.Namespace() ?? "", entity.Name(), cancellationToken);
+        return ReconciliationResult<V1KvSnapshot>.Success(entity, delay ?? TimeSpan.FromSeconds(1));
     }
 
     public Task<ReconciliationResult<V1KvSnapshot>> DeletedAsync(

@@ -13,22 +13,35 @@ public sealed class SnapshotScheduleController(ScheduleReconciler reconciler) : 
     cluster => cluster.Spec.Snapshots is not null || cluster.Status?.Snapshots is not null)
 {
     /// <summary>Maps a snapshot to the cluster whose retention policy applies to it.</summary>
-    public static IEnumerable<ObjectKey> ClusterOf(V1KvSnapshot snapshot) =>
-        (snapshot.GetLabel(SnapshotNames.ScheduleLabel) ?? snapshot.GetLabel(SnapshotNames.UpgradeLabel) ??
-            snapshot.GetLabel(SnapshotNames.CopyLabel)) is { } cluster
-            ? [new ObjectKey(snapshot.Namespace(), cluster)]
-            : [];
+    public static IEnumerable<ObjectKey> ClusterOf(V1KvSnapshot snapshot)
+    {
+        string? cluster = snapshot.GetLabel(SnapshotNames.ScheduleLabel)
+            ?? snapshot.GetLabel(SnapshotNames.UpgradeLabel)
+            ?? snapshot.GetLabel(SnapshotNames.CopyLabel);
+        return cluster is null ? [] : [new ObjectKey(snapshot.Namespace(), cluster)];
+    }
 
     public static bool IsRunDue(V1KvCluster cluster) => cluster.Status.Snapshots is { } status &&
         (status.Current is not null || status.NextRun <= TimeProvider.System.GetUtcNow().UtcDateTime);
 
-    /// <summary>Which snapshots are a cluster's own also depends on its ID and on whether it serves. A
-    /// snapshot follows each recovery, also one that keeps the ID.</summary>
-    public static bool Matters(EntityChange<V1KvCluster> change) =>
-        ChangeFilters.ByIntent(change) || change.Old!.Status.ClusterId != change.New.Status.ClusterId ||
-        change.Old.Status.LastRecovery?.Number != change.New.Status.LastRecovery?.Number ||
-        change.Old.Status.Hibernation?.Step != change.New.Status.Hibernation?.Step ||
-        SnapshotJob.ReadyMembers(change.Old).Count == 0 != (SnapshotJob.ReadyMembers(change.New).Count == 0);
+    /// <summary>Whether a change to a KvCluster requires a pass over the cluster's backups. Besides a user's edit, some
+    /// changes of the status count. The cluster's ID, and whether the cluster serves, decide which snapshots are the
+    /// cluster's own. A recovery counts even if it keeps the ID, because a snapshot is taken after each recovery.
+    /// </summary>
+    public static bool Matters(EntityChange<V1KvCluster> change)
+    {
+        if (ChangeFilters.ByIntent(change))
+            return true;
+
+        V1KvCluster before = change.Old!;
+        V1KvCluster after = change.New;
+        bool hasNewId = before.Status.ClusterId != after.Status.ClusterId;
+        bool hasRecovered = before.Status.LastRecovery?.Number != after.Status.LastRecovery?.Number;
+        bool hasNewHibernationStep = before.Status.Hibernation?.Step != after.Status.Hibernation?.Step;
+        return hasNewId || hasRecovered || hasNewHibernationStep || IsServing(before) != IsServing(after);
+
+        static bool IsServing(V1KvCluster cluster) => SnapshotJob.ReadyMembers(cluster).Count != 0;
+    }
 
     protected override Task<TimeSpan?> ReconcilePartAsync(V1KvCluster cached, CancellationToken token) =>
         reconciler.ReconcileAsync(cached.Namespace() ?? "", cached.Name(), token);

@@ -7,16 +7,20 @@ using Kv.Operator.Backups.Snapshots.Deletion;
 
 namespace Kv.Operator.Hosting.Controllers;
 
-/// <summary>Keeps the volumes of a cluster that is deleted only because its CRD is. <c>whenDeleted: Delete</c> is
-/// consent for deleting that cluster, not for uninstalling the operator.</summary>
+/// <summary>Keeps the volumes of a cluster that is being deleted only because the KvCluster CRD is being deleted. With
+/// <c>whenDeleted: Delete</c>, a user agrees to lose the volumes when that one cluster is deleted, but not when the
+/// operator is uninstalled.</summary>
 internal sealed class UninstallGuard(IKubernetesClient client, IEntityFinalizer<V1KvCluster> cleanup)
     : IEntityFinalizer<V1KvCluster>
 {
     public async Task<ReconciliationResult<V1KvCluster>> FinalizeAsync(
         V1KvCluster entity, CancellationToken cancellationToken)
     {
-        if (entity.Spec.Storage.Retention.WhenDeleted == VolumeRetention.Delete &&
-            await IsUninstallAsync(entity, cancellationToken))
+        if (entity.Spec.Storage.Retention.WhenDeleted != VolumeRetention.Delete)
+            return await cleanup.FinalizeAsync(entity, cancellationToken);
+
+        bool isUninstall = await IsUninstallAsync(entity, cancellationToken);
+        if (isUninstall)
         {
             V1KvCluster changed = KubernetesJson.Clone(entity);
             changed.Spec.Storage.Retention.WhenDeleted = VolumeRetention.Retain;
@@ -35,7 +39,9 @@ internal sealed class UninstallGuard(IKubernetesClient client, IEntityFinalizer<
         catch (KubernetesException exception)
             when (exception.IsForbidden || exception.Code == HttpStatusCode.BadRequest)
         {
-            return false; // A hand-written role or a webhook may forbid the probe. Deleting must still work.
+            // A hand-written role or a webhook may forbid the request that tests whether the CRD is being deleted.
+            // The deletion is then treated as an ordinary one, because deleting a cluster must still work.
+            return false;
         }
     }
 }

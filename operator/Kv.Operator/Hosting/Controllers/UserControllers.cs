@@ -22,8 +22,9 @@ internal sealed class UserControllers
 {
     private const string ByCluster = "cluster";
 
-    /// <summary>Multiplies the operator's API rate limit, because a new user takes three requests. These controllers
-    /// have a separate rate limiter, so that many new users cannot delay a cluster's repair.</summary>
+    /// <summary>The user controllers may send this many times the operator's configured rate of API requests, because a
+    /// new user takes three requests. These controllers have a separate rate limiter, so that many new users cannot
+    /// delay a cluster's repair.</summary>
     private const int RateFactor = 3;
 
     private readonly KubernetesApiClient _client;
@@ -44,7 +45,8 @@ internal sealed class UserControllers
         _reconciler = ActivatorUtilities.CreateInstance<AuthReconciler>(services, _client);
         _statuses = new UserStatus(_client, services.GetRequiredService<ISnapshotEvents>(), TimeProvider.System);
 
-        // An installation with the CRDs or the roles of an earlier release keeps working, without KvUsers.
+        // The informer for KvUsers is optional, so that an installation with the CRDs or the roles of an earlier
+        // release keeps working, without KvUsers.
         var clusters = new InformerOptions { Namespaces = options.Value.Namespaces };
         InformerOptions users = clusters with { IsOptional = true };
         (_clusters, _users) = (runtime.GetInformer<V1KvCluster>(clusters), runtime.GetInformer<V1KvUser>(users));
@@ -68,11 +70,11 @@ internal sealed class UserControllers
         V1KvUser[] users = UsersOf(entity);
         try
         {
-            return ReconciliationResult<V1KvCluster>.Success(
-                entity,
-                AuthReconciler.HasWork(entity, users)
-                    ? await _reconciler.ReconcileAsync(entity, users, cancellationToken)
-                    : null);
+            if (!AuthReconciler.HasWork(entity, users))
+                return ReconciliationResult<V1KvCluster>.Success(entity);
+
+            TimeSpan? delay = await _reconciler.ReconcileAsync(entity, users, cancellationToken);
+            return ReconciliationResult<V1KvCluster>.Success(entity, delay);
         }
         catch (KubernetesException exception) when (exception.IsConflict || exception.IsAlreadyExists)
         {
@@ -98,7 +100,9 @@ internal sealed class UserControllers
         return ReconciliationResult<V1KvUser>.Success(entity);
     }
 
-    /// <summary>Deletes a Secret in another namespace. The access is revoked whether or not that works.</summary>
+    /// <summary>Deletes the credentials Secret of a deleted KvUser. The finalizer is for a Secret in another namespace,
+    /// which Kubernetes' garbage collection cannot delete. The user's access to the cluster is revoked separately,
+    /// whether or not the Secret can be deleted.</summary>
     public async Task<ReconciliationResult<V1KvUser>> FinalizeAsync(
         V1KvUser entity, CancellationToken cancellationToken)
     {
@@ -111,7 +115,8 @@ internal sealed class UserControllers
         }
         catch (KubernetesException exception) when (exception.IsForbidden)
         {
-            // The operator has lost its permissions there. That must not block the deletion.
+            // The operator has lost its permissions in the Secret's namespace. The Secret stays, because the missing
+            // permission must not block the deletion of the KvUser.
         }
 
         return ReconciliationResult<V1KvUser>.Success(entity);
