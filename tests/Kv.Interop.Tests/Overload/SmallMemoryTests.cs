@@ -28,6 +28,23 @@ public sealed class SmallMemoryTests
         Assert.True(await node.WaitForOutputAsync($"\"heap-limit-bytes\":{384 << 20}", WaitTimeout));
     }
 
+    [Theory]
+    [InlineData("10000000")]
+    [InlineData("0x10000000")]
+    [InlineData("0X0000000010000000")]
+    public async Task A_heap_limit_takes_effect_with_or_without_its_prefix(string limit)
+    {
+        using var directory = new TempDirectory();
+        var settings = new NodeSettings(directory.Path)
+        {
+            Environment = new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = limit },
+        };
+
+        await using NodeProcess node = await NodeProcess.StartAsync(NodeProgram.Ours, settings);
+
+        await Metrics.WaitForAsync(node.Url, "kv_node_memory_limit_bytes", 256 << 20);
+    }
+
     [Fact]
     public async Task Keys_that_fill_the_memory_stop_writes_until_they_are_deleted()
     {
