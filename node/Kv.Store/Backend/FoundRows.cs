@@ -5,7 +5,7 @@ namespace Kv.Store;
 /// <summary>Lists the rows of the "key" bucket as the file has them now, with any damage.</summary>
 internal sealed class FoundRows : IRowLoader
 {
-    private readonly RowSorter _rows = new();
+    private readonly RowSorter _rows = new() { IsOutsideHeap = true };
     private readonly string _path;
 
     private FoundRows(string path) => _path = path;

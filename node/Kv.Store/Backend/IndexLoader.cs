@@ -11,7 +11,7 @@ internal sealed class IndexLoader : IRowLoader
     private const int RowsBetweenLooks = 16_384;
 
     private readonly KeyIndex _index = new();
-    private readonly RowSorter _rows = new();
+    private readonly RowSorter _rows = new() { IsOutsideHeap = true };
     private (byte[] Key, string Finding)? _damage;
     private long _count;
     private bool _isFrugal;

@@ -57,7 +57,7 @@ internal sealed class StoreHash
         // Once a compaction has finished, the index has every row of the file, and only keys with older revisions hide
         // any. Until then, the file has further rows, which are found as those that the index does not show.
         bool knowsAll = IsCompactionFinished(point);
-        var found = new RowSorter();
+        var found = new RowSorter { IsOutsideHeap = !knowsAll };
         var scan = new IndexScan(KeyRange.All);
         while (!scan.IsDone)
         {

@@ -1,44 +1,38 @@
 using System.Buffers;
-using System.Buffers.Binary;
+using System.Runtime.InteropServices;
 using Kv.Files;
-using Kv.Wire;
 
 namespace Kv.Store;
 
-/// <summary>One or more <see cref="RowSummary"/>s in revision order, packed into about eight bytes each. Immutable.
-/// <code>
-/// | main - the previous main, varint | sub, varint | 2 * bytes + is a tombstone, varint | checksum, 4 |
-/// </code></summary>
-internal sealed class RowBlock
+/// <summary>One or more packed rows, together with their joined CRC. Immutable.
+/// <para>The bytes are outside the managed heap, because the heap's limit decides how many keys a member can hold, and
+/// a store that fitted before the <see cref="RowList"/> existed must still fit. The lists of several commits share a
+/// block, so none of them knows when it is unused. The finalizer therefore frees the bytes, and their size is reported
+/// to the garbage collector, so that a collection comes before much of that garbage has piled up.</para></summary>
+internal sealed class RowBlock : IPackedRows
 {
-    private const int RowBytesMax = (3 * Varint.BytesMax) + sizeof(uint);
-
-    private readonly byte[] _packed;
+    private readonly int _length;
     private readonly uint _crc;
     private readonly long _crcBytes;
+    private nint _address;
 
-    public RowBlock(ReadOnlySpan<RowSummary> rows)
+    public unsafe RowBlock(ReadOnlySpan<RowSummary> rows)
     {
         (Count, Last) = (rows.Length, rows[^1].Revision);
-        byte[] buffer = ArrayPool<byte>.Shared.Rent(rows.Length * RowBytesMax);
-        int length = 0;
-        long previous = 0;
         foreach (RowSummary row in rows)
         {
-            length += Varint.Write(buffer.AsSpan(length), (ulong)(row.Id.Main - previous));
-            length += Varint.Write(buffer.AsSpan(length), (ulong)row.Id.Sub);
-            length += Varint.Write(buffer.AsSpan(length), (2 * (ulong)row.Bytes) + (row.IsDelete ? 1UL : 0));
-            BinaryPrimitives.WriteUInt32LittleEndian(buffer.AsSpan(length), row.Id.Checksum);
-            length += sizeof(uint);
-            previous = row.Id.Main;
-
             _crc = row.AppendTo(_crc);
             _crcBytes += (long)row.KeyBytes + row.Bytes;
         }
 
-        _packed = buffer[..length];
+        byte[] buffer = RowPacking.PackIntoRented(rows, out _length);
+        _address = (nint)NativeMemory.Alloc((nuint)_length);
+        buffer.AsSpan(0, _length).CopyTo(new Span<byte>((void*)_address, _length));
         ArrayPool<byte>.Shared.Return(buffer);
+        GC.AddMemoryPressure(_length);
     }
+
+    ~RowBlock() => Free();
 
     public int Count { get; }
 
@@ -50,21 +44,31 @@ internal sealed class RowBlock
     public IEnumerable<RowSummary> Read()
     {
         RowSummary row = default;
-        for (int offset = 0; offset < _packed.Length;)
+        for (int offset = 0; offset < _length;)
         {
-            row = Unpack(ref offset, previous: row.Id.Main);
+            row = Unpack(ref offset, row.Id.Main);
             yield return row;
         }
     }
 
-    private RowSummary Unpack(ref int offset, long previous)
+    /// <summary>Frees the bytes without waiting for a garbage collection. Only the sole owner of a block may call
+    /// this, after it has read the block for the last time.</summary>
+    public unsafe void Free()
     {
-        offset += Varint.Read(_packed.AsSpan(offset), out ulong distance);
-        offset += Varint.Read(_packed.AsSpan(offset), out ulong sub);
-        offset += Varint.Read(_packed.AsSpan(offset), out ulong sizeAndKind);
-        uint checksum = BinaryPrimitives.ReadUInt32LittleEndian(_packed.AsSpan(offset));
-        offset += sizeof(uint);
-        var id = new RowId(previous + (long)distance, (int)sub, checksum);
-        return new RowSummary(id, IsDelete: sizeAndKind % 2 == 1, (int)(sizeAndKind / 2));
+        if (_address == 0)
+            return;
+        NativeMemory.Free((void*)_address);
+        _address = 0;
+        GC.RemoveMemoryPressure(_length);
+    }
+
+    private unsafe RowSummary Unpack(ref int offset, long previousMain)
+    {
+        Invariant.Require(_address != 0);
+        RowSummary row = RowPacking.Unpack(new ReadOnlySpan<byte>((void*)_address, _length), ref offset, previousMain);
+
+        // Otherwise the finalizer could free the bytes while they are being read.
+        GC.KeepAlive(this);
+        return row;
     }
 }

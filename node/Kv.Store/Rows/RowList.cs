@@ -8,8 +8,9 @@ namespace Kv.Store;
 /// <para>It is immutable, and shares its unchanged blocks with the lists of other commits.</para></summary>
 internal sealed class RowList
 {
-    // A change packs a whole block again, and a hash visits each block.
-    private const int BlockRowsMax = 128;
+    // A change packs a whole block again, which favors small blocks. But each block also takes about 120 bytes of the
+    // heap, and a hash visits each one.
+    private const int BlockRowsMax = 256;
 
     private readonly ImmutableList<RowBlock> _blocks;
 

@@ -11,7 +11,11 @@ internal sealed class RowSorter
     private const int BlockRows = 256;
 
     private readonly List<RowSummary> _unsorted = [];
-    private readonly List<Queue<RowBlock>> _runs = [];
+    private readonly List<Queue<IPackedRows>> _runs = [];
+
+    /// <summary>Set this to sort all rows of a store, for which a nearly full heap has no room. A compaction leaves it
+    /// unset, because the revisions that it drops free more of the heap than their packed rows take.</summary>
+    public bool IsOutsideHeap { get; init; }
 
     public void Add(RowSummary row)
     {
@@ -25,18 +29,21 @@ internal sealed class RowSorter
     /// <summary>Frees the rows as it returns them, so that a copy of them needs little more memory.</summary>
     public IEnumerable<RowSummary> TakeSorted() => Merge(Drain);
 
-    private static IEnumerable<RowBlock> Drain(Queue<RowBlock> run)
+    private static IEnumerable<IPackedRows> Drain(Queue<IPackedRows> run)
     {
-        while (run.TryDequeue(out RowBlock? block))
+        while (run.TryDequeue(out IPackedRows? block))
+        {
             yield return block;
+            (block as RowBlock)?.Free();
+        }
     }
 
-    private IEnumerable<RowSummary> Merge(Func<Queue<RowBlock>, IEnumerable<RowBlock>> read)
+    private IEnumerable<RowSummary> Merge(Func<Queue<IPackedRows>, IEnumerable<IPackedRows>> read)
     {
         if (_unsorted.Count > 0)
             EndRun();
         var waiting = new PriorityQueue<IEnumerator<RowSummary>, Revision>(_runs.Count);
-        foreach (Queue<RowBlock> blocks in _runs)
+        foreach (Queue<IPackedRows> blocks in _runs)
         {
             IEnumerator<RowSummary> rows = read(blocks).SelectMany(static block => block.Read()).GetEnumerator();
             if (rows.MoveNext())
@@ -58,9 +65,13 @@ internal sealed class RowSorter
     {
         _unsorted.Sort();
         ReadOnlySpan<RowSummary> rows = CollectionsMarshal.AsSpan(_unsorted);
-        var run = new Queue<RowBlock>(RunRows / BlockRows);
+        var run = new Queue<IPackedRows>(RunRows / BlockRows);
         for (int start = 0; start < rows.Length; start += BlockRows)
-            run.Enqueue(new RowBlock(rows[start..Math.Min(rows.Length, start + BlockRows)]));
+        {
+            ReadOnlySpan<RowSummary> block = rows[start..Math.Min(rows.Length, start + BlockRows)];
+            run.Enqueue(IsOutsideHeap ? new RowBlock(block) : new HeapRows(block));
+        }
+
         _runs.Add(run);
         _unsorted.Clear();
     }

@@ -42,19 +42,39 @@ public sealed class RowListTests
     }
 
     [Theory]
-    [InlineData(0)]
-    [InlineData(2048)]
-    [InlineData(10_000)]
-    public void The_sorter_returns_shuffled_rows_in_order_each_time(int count)
+    [InlineData(0, false)]
+    [InlineData(2048, false)]
+    [InlineData(10_000, false)]
+    [InlineData(10_000, true)]
+    public void The_sorter_returns_shuffled_rows_in_order_each_time(int count, bool isOutsideHeap)
     {
         var random = new Random(1);
         RowSummary[] rows = [.. Enumerable.Range(0, count).Select(at => RandomRow(random, new(at / 3, at)).Summary)];
-        var sorter = new RowSorter();
+        var sorter = new RowSorter { IsOutsideHeap = isOutsideHeap };
         foreach (RowSummary row in rows.OrderBy(_ => random.Next()))
             sorter.Add(row);
 
         Assert.True(rows.SequenceEqual(sorter.Sorted()));
-        Assert.True(rows.SequenceEqual(sorter.Sorted()));
+        Assert.True(rows.SequenceEqual(sorter.TakeSorted()));
+    }
+
+    /// <summary>The smallest entry of the key index has 24 bytes, and MemoryMonitor leaves the list a 35th of what the
+    /// index takes. More than that would make an upgraded member refuse writes.</summary>
+    [Fact]
+    public void The_list_takes_almost_nothing_from_the_heap()
+    {
+        const int Count = 500_000;
+        IEnumerable<RowSummary> rows = Enumerable.Range(2, Count)
+            .Select(static main => RowSummary.Of(new Revision(main, 0), isDelete: false, bytes: 300, (uint)main));
+
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        RowList list = RowList.Empty.Append(rows);
+        long allocated = GC.GetAllocatedBytesForCurrentThread() - before;
+
+        Assert.InRange((double)allocated / Count, 0, 24.0 / 35);
+        GC.Collect();
+        GC.WaitForPendingFinalizers();
+        Assert.True(rows.SequenceEqual(list.Read()));
     }
 
     [Fact]
