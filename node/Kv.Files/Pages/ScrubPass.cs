@@ -71,9 +71,14 @@ internal sealed class ScrubPass(Meta meta)
 
     /// <summary>Finds the pages of the pass's commit. Returns the sum of the rows that it has read on the way.
     /// </summary>
-    public uint Survey(CommittedState state, CancellationToken cancellation)
+    public uint Survey(CommittedState state, Action? onProgress, CancellationToken cancellation)
     {
-        var pass = new FilePass(state, new FilePassOptions { OnPage = NoteSurveyed, Cancellation = cancellation });
+        var pass = new FilePass(state, new FilePassOptions
+        {
+            OnPage = NoteSurveyed,
+            OnProgress = _ => onProgress?.Invoke(),
+            Cancellation = cancellation,
+        });
         UnreadLeaves[] buckets = pass.FinishSurvey();
         List<ScrubPage> freed;
         lock (_lock)

@@ -20,8 +20,14 @@ public sealed class ScrubStep
     /// <summary>Whether this step completes the pass.</summary>
     public bool IsLast { get; }
 
-    /// <summary>Ends the first step of a pass, which can be long because it visits all branches.</summary>
+    /// <summary>Whether this is the first step of a pass, which can be long because it visits all branches.</summary>
+    public bool IsSurvey => _slice is null;
+
+    /// <summary>Ends the survey early.</summary>
     public CancellationToken Cancellation { get; set; }
+
+    /// <summary>Called for each page that the survey reads. It may block, to slow the survey down.</summary>
+    public Action? OnSurveyProgress { get; set; }
 
     /// <returns>The number of bytes read from the disk.</returns>
     /// <exception cref="CorruptDataException">The file is damaged.</exception>
@@ -32,7 +38,8 @@ public sealed class ScrubStep
         {
             if (IsLast)
                 _disk.CheckMetaPages();
-            _pass.EndStep(state.Path, _slice is null ? _pass.Survey(state, Cancellation) : Check(state, _slice));
+            uint sum = _slice is null ? _pass.Survey(state, OnSurveyProgress, Cancellation) : Check(state, _slice);
+            _pass.EndStep(state.Path, sum);
             return _disk.Bytes;
         }
         finally

@@ -38,12 +38,12 @@ internal sealed class KvCompactHandler(
         {
             // As in etcd, a repeated physical compaction returns its error only after the earlier compaction has
             // finished.
-            await maintenance.UntilCompactedAsync(request.Revision, context.CancellationToken);
+            await maintenance.UntilCompactedAsync(request.Revision, context.Deadline, context.CancellationToken);
             throw;
         }
 
         if (request.Physical)
-            await maintenance.UntilCompactedAsync(request.Revision, context.CancellationToken);
+            await maintenance.UntilCompactedAsync(request.Revision, context.Deadline, context.CancellationToken);
         return new CompactionResponse { Header = headers.At(revision) };
     }
 }

@@ -30,7 +30,6 @@ internal sealed class MaintenanceGrpcService(
     private readonly StatusHeaders _extras = new(member, leadership.View.Rank);
     private readonly OneAtATime _hashes = new();
     private readonly OneAtATime _hashesFromMemory = new();
-    private readonly OneAtATime _defragmentations = new();
 
     public override async Task<AlarmResponse> Alarm(AlarmRequest request, ServerCallContext context)
     {
@@ -64,8 +63,7 @@ internal sealed class MaintenanceGrpcService(
     public override async Task<DefragmentResponse> Defragment(DefragmentRequest request, ServerCallContext context)
     {
         await authorizer.RequireRootAsync(context);
-        using OneAtATime.Exit exit = await _defragmentations.EnterAsync(context.CancellationToken);
-        await maintenance.ShrinkAsync(context.CancellationToken);
+        await maintenance.ShrinkAsync(context.Deadline, context.CancellationToken);
         return new DefragmentResponse();
     }
 

@@ -99,7 +99,7 @@ internal static class FlagList
         Number("quota-backend-bytes", "0",
             "Database size in bytes at which writes are refused. 0 means 2 GiB; a negative value disables the quota."),
         Duration("backend-batch-interval", "0s",
-            "Maximum delay before applied changes are committed to the database file; 0 means 100ms."),
+            "Maximum delay before applied changes are committed to the database file; 0 means 500ms."),
         Number("backend-batch-limit", "0",
             "Maximum number of changes in one commit to the database file; 0 means 10000."),
         Text("backend-bbolt-freelist-type", "map",
@@ -262,7 +262,7 @@ internal static class FlagList
         Number("compaction-batch-limit", "1000",
             "Number of revisions processed in one compaction batch; 0 means 1000."),
         Duration("compaction-sleep-interval", "10ms", "Pause between compaction batches.")
-            .Ignored("batches are short and yield to all other work"),
+            .Ignored("a compaction chooses its own pauses while clients write"),
         Duration("corrupt-check-time", "0s",
             "How often the leader checks for corruption by comparing each member's hash of all keys; 0 disables the " +
             "check."),

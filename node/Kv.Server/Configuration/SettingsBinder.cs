@@ -14,7 +14,10 @@ internal static class SettingsBinder
     private const int BcryptCostMin = 4;
     private const int BcryptCostMax = 31;
     private const int DefaultBcryptCost = 10;
-    private static readonly TimeSpan DefaultBatchInterval = TimeSpan.FromMilliseconds(100);
+
+    // etcd commits every 100 ms. Each commit rewrites the same few branch and meta pages, so rarer commits write about
+    // a third less to the database file. The WAL has every write before it is acknowledged, whatever this interval is.
+    private static readonly TimeSpan DefaultBatchInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan DefaultTokenLifetime = TimeSpan.FromMinutes(5);
 
     // The revision is sampled ten times per retention, and a timer needs at least a millisecond.

@@ -7,6 +7,7 @@ using Kv.Server.Maintenance;
 using Kv.Server.Metrics;
 using Kv.Server.Observers;
 using Kv.Server.Opening;
+using Kv.Server.Pacing;
 using Kv.Store;
 
 namespace Kv.Server.Corruption;
@@ -42,9 +43,9 @@ internal sealed class Scrubber(
             schedule.RunAsync(() => CheckLogAsync(lane, stop), () => HasSegmentsAsync().WaitAsync(stop), stop));
     }
 
-    // etcd reads every row when it compacts. Our compactions do not, so a slow pass follows them.
+    // etcd reads every row when it compacts. Our compactions do not, so a slow pass begins when one has finished.
     private async Task<bool> MayDatabaseWaitAsync() =>
-        member.Store.Kv.CompactRevision == _compactedAtPass && await HasDatabaseAsync();
+        member.Store.Kv.FinishedCompactRevision == _compactedAtPass && await HasDatabaseAsync();
 
     private Task<bool> HasDatabaseAsync() =>
         AskAsync<bool>(ready => member.Lanes.Apply.Post(() => ready(member.Store.Backend.IsAtPath)));
@@ -64,13 +65,14 @@ internal sealed class Scrubber(
 
     private async Task<bool> CheckDatabaseAsync(ILane lane, CancellationToken stop)
     {
-        _compactedAtPass = member.Store.Kv.CompactRevision;
+        _compactedAtPass = member.Store.Kv.FinishedCompactRevision;
         var pace = new Pace(member.Store.Backend.FileBytes, checkTime, time);
         for (bool isLast = false; !isLast;)
         {
             // The step must run even if the node stops, because it holds the file open.
             ScrubStep step = await AskAsync<ScrubStep>(member.Store.Backend.TakeScrubStep);
             step.Cancellation = stop;
+            step.OnSurveyProgress = step.IsSurvey ? CreateSurveyRest(stop) : null;
             isLast = step.IsLast;
             await pace.AfterAsync(await RunAsync(lane, step, stop), stop);
         }
@@ -84,6 +86,21 @@ internal sealed class Scrubber(
         else
             Report($"{backend.Path} has been deleted or replaced", "restart this member if it has peers");
         return isThere;
+    }
+
+    // The first step of a pass reads all branch pages, so the limit on the rate between steps does not slow it down.
+    // That step runs on a thread of its own, which may block.
+    private Action CreateSurveyRest(CancellationToken stop)
+    {
+        UpkeepPace pace = member.Pacer.Begin(() => member.Store.Backend.InUseBytes);
+        return () =>
+        {
+            TimeSpan rest = pace.EndStep();
+            if (rest == TimeSpan.Zero)
+                return;
+            stop.WaitHandle.WaitOne(rest);
+            pace.Resume();
+        };
     }
 
     private async Task<long> RunAsync(ILane lane, ScrubStep step, CancellationToken stop)

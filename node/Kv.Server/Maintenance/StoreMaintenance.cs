@@ -5,6 +5,7 @@ using Kv.Files.Pages;
 using Kv.Server.Logging;
 using Kv.Server.Metrics;
 using Kv.Server.Observers;
+using Kv.Server.Pacing;
 using Kv.Store;
 
 namespace Kv.Server.Maintenance;
@@ -12,22 +13,16 @@ namespace Kv.Server.Maintenance;
 /// <summary>Whole-store operations for request handlers, such as snapshots, hashes and defragmentation. Each runs on
 /// the lane that owns the affected state.</summary>
 internal sealed class StoreMaintenance(
-    StoreParts store, ILane applyLane, TimeProvider time, NodeDiagnostics diagnostics)
+    StoreParts store, ILane applyLane, UpkeepPacer pacer, NodeDiagnostics diagnostics)
 {
-    // Small enough that one defragmentation step delays a batch no longer than a normal commit does.
-    private const int PagesPerStep = 256;
-
     // The hash of an empty key space, which covers only the bucket's name.
     private static readonly uint EmptyHash = Crc32C.Compute("key"u8);
 
     private static readonly TimeSpan CompactionPollInterval = TimeSpan.FromMilliseconds(5);
-    private static readonly TimeSpan ReadersPause = TimeSpan.FromMilliseconds(20);
-
-    // The file cannot shrink while readers pin its pages. Limit the wait, so that a slow client cannot block
-    // defragmentation.
-    private static readonly TimeSpan ReadersTimeout = TimeSpan.FromSeconds(10);
 
     private readonly OneAtATime _compactionPolls = new();
+    private readonly OneAtATime _defragmentations = new();
+    private readonly OnlineDefragmentation _defragmentation = new(store, pacer);
 
     /// <summary>The page file's storage version. Empty for etcd versions before 3.6, which do not record it. A file
     /// from kv-node may lack it too, and then has the cluster's version.</summary>
@@ -51,8 +46,11 @@ internal sealed class StoreMaintenance(
         new(await BeginReadAsync(), diagnostics.Metrics.Disk.Snapshot, diagnostics.Log);
 
     /// <summary>Returns free pages to the file system. It works in small steps, so other work continues.</summary>
-    public async Task ShrinkAsync(CancellationToken cancellationToken)
+    /// <param name="deadline">The caller's deadline, which limits how long the work rests.</param>
+    public async Task ShrinkAsync(DateTime deadline, CancellationToken cancellationToken)
     {
+        using IDisposable waiting = pacer.AddWaitingCaller(deadline);
+        using OneAtATime.Exit exit = await _defragmentations.EnterAsync(cancellationToken);
         DiskMetrics metrics = diagnostics.Metrics.Disk;
         long start = Stopwatch.GetTimestamp();
         long before = store.Backend.FileBytes;
@@ -60,7 +58,9 @@ internal sealed class StoreMaintenance(
         metrics.DefragmentInFlight.Increment();
         try
         {
-            await ShrinkStepsAsync(cancellationToken);
+            // Scripts defragment right after a compaction, whose rows may still be in the file.
+            await UntilFinishedAsync(store.Kv.CompactRevision, cancellationToken);
+            await _defragmentation.RunAsync(cancellationToken);
         }
         finally
         {
@@ -98,16 +98,11 @@ internal sealed class StoreMaintenance(
     }
 
     /// <summary>Waits until a committed compaction has removed the old revisions from the page file.</summary>
-    public async Task UntilCompactedAsync(long revision, CancellationToken cancellationToken)
+    /// <param name="deadline">The caller's deadline, which limits how long the compaction rests.</param>
+    public async Task UntilCompactedAsync(long revision, DateTime deadline, CancellationToken cancellationToken)
     {
-        using (await _compactionPolls.EnterAsync(cancellationToken))
-        {
-            using var timer = new PeriodicTimer(CompactionPollInterval, time);
-            while (store.Kv.CompactRevision < revision || !store.Kv.IsCompactionIdle)
-                await timer.WaitForNextTickAsync(cancellationToken);
-        }
-
-        await CommitAsync();
+        using IDisposable waiting = pacer.AddWaitingCaller(deadline);
+        await UntilFinishedAsync(Math.Max(revision, store.Kv.CompactRevision), cancellationToken);
     }
 
     private async Task<ReadTransaction> BeginReadAsync()
@@ -116,32 +111,15 @@ internal sealed class StoreMaintenance(
         return store.Backend.BeginRead();
     }
 
-    private async Task ShrinkStepsAsync(CancellationToken cancellationToken)
+    private async Task UntilFinishedAsync(long revision, CancellationToken cancellationToken)
     {
-        await CommitAsync();
-        long waitingSince = time.GetTimestamp();
-        while (true)
+        using (await _compactionPolls.EnterAsync(cancellationToken))
         {
-            cancellationToken.ThrowIfCancellationRequested();
-            DefragmentationStep step = await StepAsync();
-            if (step.Progress == DefragmentationProgress.Done)
-                return;
-            if (step.Progress == DefragmentationProgress.Going)
-            {
-                waitingSince = time.GetTimestamp();
-                continue;
-            }
-
-            if (time.GetElapsedTime(waitingSince) > ReadersTimeout)
-                return;
-            await Task.Delay(ReadersPause, time, cancellationToken);
+            using var timer = new PeriodicTimer(CompactionPollInterval, pacer.Time);
+            while (store.Kv.FinishedCompactRevision < revision)
+                await timer.WaitForNextTickAsync(cancellationToken);
         }
-    }
 
-    private Task<DefragmentationStep> StepAsync()
-    {
-        var done = new TaskCompletionSource<DefragmentationStep>(TaskCreationOptions.RunContinuationsAsynchronously);
-        store.Backend.ShrinkFile(PagesPerStep, done.SetResult);
-        return done.Task;
+        await CommitAsync();
     }
 }

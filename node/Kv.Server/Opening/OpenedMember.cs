@@ -6,6 +6,7 @@ using Kv.Replication;
 using Kv.Server.Configuration;
 using Kv.Server.Heap;
 using Kv.Server.Observers;
+using Kv.Server.Pacing;
 using Kv.Store;
 using Kv.Store.Leases;
 using Kv.Tools.DataFiles;
@@ -36,6 +37,11 @@ internal sealed class OpenedMember : IDisposable
     public OpenedLog Log { get; }
 
     public StoreParts Store { get; }
+
+    /// <summary>Makes the member's background work yield to its clients.</summary>
+    public required UpkeepPacer Pacer { get; init; }
+
+    public required CompactionPace CompactionPace { get; init; }
 
     public DiskActivity? Disk => _disk.Activity;
 
@@ -98,8 +104,10 @@ internal sealed class OpenedMember : IDisposable
                 Logging.Log.RepairedLog(diagnostics.Log, torn.Place.ToString(), torn.Place.Offset);
             if (logSummary is not null && configuration.Bootstrap.ForcesNewCluster)
                 opened = ForceAlone(opened, backend, configuration, diagnostics);
-            StoreParts store = OpenStore(configuration, backend, tokens, lanes, diagnostics);
-            return new OpenedMember(disk, files, lanes, opened, store);
+            var pacer = new UpkeepPacer(() => backend.ConsistentIndex, storage.QuotaBytes ?? 0, TimeProvider.System);
+            var pace = new CompactionPace(pacer, () => backend.InUseBytes, new RuntimeHeap());
+            StoreParts store = OpenStore(configuration, backend, tokens, lanes, pace, diagnostics);
+            return new OpenedMember(disk, files, lanes, opened, store) { Pacer = pacer, CompactionPace = pace };
         }
         catch (CorruptDataException)
         {
@@ -186,6 +194,7 @@ internal sealed class OpenedMember : IDisposable
         Backend backend,
         ITokens tokens,
         MemberLanes lanes,
+        CompactionPace pace,
         NodeDiagnostics diagnostics)
     {
         long start = TimeProvider.System.GetTimestamp();
@@ -193,6 +202,7 @@ internal sealed class OpenedMember : IDisposable
         var compactions = new CompactionOptions
         {
             StepRows = configuration.Compaction.BatchRevisions,
+            Pace = pace,
             Observer = new CompactionObserver(
                 diagnostics.Metrics.Mvcc.Compaction, backend, TimeProvider.System, diagnostics.Log),
         };
@@ -200,8 +210,8 @@ internal sealed class OpenedMember : IDisposable
             (new AlarmStore(backend), new MembershipStore(backend), new AuthStore(backend));
 
         // The keys come last, because a compaction may resume at once, and nothing may fail after that.
-        var paced = new PacedLane(lanes.Compaction, TimeProvider.System, pause => Thread.Sleep(pause));
-        var kv = MvccStore.Open(backend, leases, paced, compactions);
+        var yielding = new YieldingLane(lanes.Compaction, TimeProvider.System, pause => Thread.Sleep(pause));
+        var kv = MvccStore.Open(backend, leases, yielding, compactions);
         HeapLimit.Fitted(kv, MemoryLimits.Fit);
         Logging.Log.RestoredStore(diagnostics.Log, kv.CurrentRevision, TimeProvider.System.GetElapsedTime(start));
         Logging.Log.RestoredIndex(diagnostics.Log, backend.ConsistentIndex);

@@ -67,11 +67,12 @@ internal sealed class NodeServices : IDisposable
         Proposals = new RequestProposer(_proposer, _proposals, member.Store.Alarms);
         Reads = new LinearizableReads(
             replicated.Inbox, replicated.View, configuration.Timing.RequestTimeout, diagnostics);
-        StoreMaintenance = new StoreMaintenance(store, member.Lanes.Apply, TimeProvider.System, diagnostics);
+        StoreMaintenance = new StoreMaintenance(store, member.Lanes.Apply, member.Pacer, diagnostics);
         Usage = new MemberUsage(
             store.Kv, configuration, () => store.Auth.IsEnabled, TimeProvider.System, diagnostics.Log);
         Usage.ReportTo(diagnostics.Metrics.Usage);
         Quota = CreateQuota();
+        member.CompactionPace.IsPrefixQuotaNear = () => Quota.Prefixes is { IsAnyHistoryHalfFull: true };
         _authorizer = new Authorizer(
             store.Auth, store, logins.Tokens, Reads.ConfirmAsync, configuration.Tls.Client.RequiresCertificates)
         {

@@ -4,7 +4,7 @@ using Kv.Files.Pages;
 namespace Kv.Store;
 
 /// <summary>A member's database file, plus the applied changes that are not committed to it yet. The apply thread
-/// appends to an in-memory batch. Every 100 ms or 10,000 operations the batch is sealed, and the commit thread writes
+/// appends to an in-memory batch. Every 500 ms or 10,000 operations the batch is sealed, and the commit thread writes
 /// it as one transaction while the next batch fills. Each batch includes its applied index, so after a crash the file
 /// reflects exactly the entries up to that index.
 /// <para>Writes, <see cref="SetConsistentIndex"/>, <see cref="Tick"/>, <see cref="ForceCommit"/> and
@@ -286,9 +286,9 @@ public sealed class Backend : IBucketReader, IDisposable
     internal void AddRow(Revision revision, bool isDelete, PendingBytes value) =>
         _active.AddRow(revision, isDelete, value);
 
-    /// <summary>Queues compacted rows for deletion in the next commit. A compaction's last rows are committed
-    /// immediately, because a client may be waiting. Thread-safe.</summary>
-    internal void Prune(PrunedRows rows, bool commitsNow = false)
+    /// <summary>Deletes compacted rows in a commit that begins as soon as the commit thread is free. Thread-safe.
+    /// </summary>
+    internal void Prune(PrunedRows rows)
     {
         lock (_lock)
         {
@@ -297,8 +297,7 @@ public sealed class Backend : IBucketReader, IDisposable
             _pruned.Add(rows);
         }
 
-        if (commitsNow || rows.Finished is not null)
-            _options.CommitLane.Post(_commit);
+        _options.CommitLane.Post(_commit);
     }
 
     private static Bucket BucketOf(ReadTransaction read, StoreBucket bucket)
@@ -309,13 +308,7 @@ public sealed class Backend : IBucketReader, IDisposable
     }
 
     // A new index alone does not need a commit. After a crash, those entries are replayed and again change nothing.
-    private bool HasWork()
-    {
-        if (_active.OperationCount > 0 || _isCommitWanted)
-            return true;
-        lock (_lock)
-            return _pruned.Count > 0;
-    }
+    private bool HasWork() => _active.OperationCount > 0 || _isCommitWanted;
 
     // If too many batches are already sealed, further forced commits share the active batch. A later entry or tick
     // seals it.

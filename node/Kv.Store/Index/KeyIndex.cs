@@ -170,26 +170,22 @@ internal sealed class KeyIndex
     }
 
     /// <summary>Continues compacting at <paramref name="revision"/>. For each key it keeps the latest revision at or
-    /// before that one, unless that is an earlier tombstone, and drops all older ones. Returns whether any revision up
-    /// to the compaction revision was kept.</summary>
-    public bool Compact(ref IndexScan scan, long revision, ref int budget, RowSorter? dropped = null)
+    /// before that one, unless that is an earlier tombstone, and drops all older ones.</summary>
+    /// <param name="budget">About how many keys and old revisions this call may touch. If the budget runs out within a
+    /// leaf, or even within one key, the scan stays at that leaf, and the next call continues there.</param>
+    /// <param name="dropped">Receives the rows of the dropped revisions.</param>
+    /// <returns>Whether the leaves that this call has finished keep any revision up to the compaction's.</returns>
+    public bool Compact(ref IndexScan scan, long revision, ref int budget, List<RowSummary>? dropped = null)
     {
         bool isAnyKept = false;
-        while (budget > 0 && MoveNext(ref scan, out IndexLeaf leaf, out _, out _))
+        while (budget > 0 && !scan.IsDone)
         {
+            IndexLeaf leaf = Descend(scan.Next);
+            if (leaf.PastCount > 0 && !TryCompactLeaf(leaf, revision, ref budget, dropped))
+                break;
+
             budget--;
-            if (leaf.PastCount > 0)
-            {
-                budget -= leaf.Count;
-                for (int position = leaf.Count - 1; position >= 0; position--)
-                {
-                    if (leaf.Slots[position].HasPast)
-                        CompactAt(leaf, position, revision, dropped);
-                }
-
-                Summarize(leaf, main: 0, Usage.Of(leaf, 0, leaf.Count).Minus(leaf.Usage));
-            }
-
+            MoveNext(ref scan, out _, out _, out _);
             isAnyKept = isAnyKept || IsAnyUpTo(leaf, revision);
             if (leaf.Count < IndexLeaf.KeysMin && _depth > 0)
                 Shrink(leaf);
@@ -303,8 +299,8 @@ internal sealed class KeyIndex
         {
             int past = slot.Past == KeySlot.NoPast ? _past.Add() : slot.Past;
             if (slot.HoldsPut)
-                _past[past].Append(slot.HeldPut);
-            _past[past].Append(slot);
+                _past.WithRoom(past).Append(slot.HeldPut);
+            _past.WithRoom(past).Append(slot);
             slot = next;
             slot.Past = past;
         }
@@ -325,12 +321,12 @@ internal sealed class KeyIndex
 
         if (latest.Past == KeySlot.NoPast)
             latest.Past = _past.Add();
-        _past[latest.Past].AddUnsorted(older);
+        _past.WithRoom(latest.Past).AddUnsorted(older);
 
         // A tombstone may hold only the row directly before it.
         if (latest.HoldsPut && latest.HeldPut.Row.Revision < older.Row.Revision)
         {
-            _past[latest.Past].AddUnsorted(latest.HeldPut);
+            _past.WithRoom(latest.Past).AddUnsorted(latest.HeldPut);
             latest.DropHeldPut();
         }
     }
@@ -409,47 +405,12 @@ internal sealed class KeyIndex
         return false;
     }
 
-    private void CompactAt(IndexLeaf leaf, int position, long revision, RowSorter? dropped)
+    // The leaf must be the one at the end of _path, because the summaries along that path change with it.
+    private bool TryCompactLeaf(IndexLeaf leaf, long revision, ref int budget, List<RowSummary>? dropped)
     {
-        ref KeySlot slot = ref leaf.Slots[position];
-        if (slot.HoldsPut && slot.Main <= revision)
-        {
-            dropped?.Add(slot.HeldPut.Summary);
-            slot.DropHeldPut();
-        }
-
-        if (!slot.IsLive && slot.Main < revision)
-        {
-            if (slot.Past != KeySlot.NoPast)
-            {
-                _past[slot.Past].DropFirst(_past[slot.Past].Count, dropped);
-                _past.Remove(slot.Past);
-            }
-
-            dropped?.Add(slot.Summary);
-            leaf.RemoveAt(position);
-            leaf.PastCount--;
-            return;
-        }
-
-        if (slot.Past == KeySlot.NoPast)
-            return;
-
-        PastRevisions past = _past[slot.Past];
-        KeySlot following = slot.HoldsPut ? slot.HeldPut : slot;
-        if (following.Main > revision)
-            past.Compact(revision, dropped);
-        else if (following.IsLive && past.EndsWithDeletionAt(revision))
-            past.DropFirst(past.Count - 1, dropped);
-        else
-            past.DropFirst(past.Count, dropped);
-
-        if (past.Count > 0)
-            return;
-
-        _past.Remove(slot.Past);
-        slot.Past = KeySlot.NoPast;
-        leaf.PastCount -= slot.IsLive ? 1 : 0;
+        bool isFinished = new LeafCompaction(leaf, _past, revision, dropped).TryFinish(ref budget);
+        Summarize(leaf, main: 0, Usage.Of(leaf, 0, leaf.Count).Minus(leaf.Usage));
+        return isFinished;
     }
 
     // Removes an empty leaf, or merges a sparse one with a sibling.

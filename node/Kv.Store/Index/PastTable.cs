@@ -34,8 +34,17 @@ internal sealed class PastTable
             }
         }
 
-        _blocks[number >> BlockBits][number & BlockMask] = new PastRevisions();
+        _blocks[number >> BlockBits][number & BlockMask] = new ShortPast();
         return number;
+    }
+
+    /// <summary>Returns the revisions with this number, in a form that can take one more.</summary>
+    public PastRevisions WithRoom(int number)
+    {
+        PastRevisions revisions = this[number];
+        if (revisions is ShortPast { IsFull: true } full)
+            _blocks[number >> BlockBits][number & BlockMask] = revisions = new LongPast(full);
+        return revisions;
     }
 
     public void SortAll()

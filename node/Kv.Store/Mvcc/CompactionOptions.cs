@@ -10,4 +10,7 @@ public sealed record CompactionOptions
     public int StepRows { get; init; } = 1000;
 
     public ICompactionObserver? Observer { get; init; }
+
+    /// <summary>If this is null, compactions never rest.</summary>
+    public ICompactionPace? Pace { get; init; }
 }

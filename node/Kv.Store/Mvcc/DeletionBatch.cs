@@ -24,10 +24,8 @@ internal sealed class DeletionBatch
 
     public IReadOnlyList<RowSummary> Rows => _rows;
 
-    /// <summary>Whether the size of the leaves fills a commit, however few the rows are.</summary>
-    public bool IsHeavy => _keptBytes >= KeptBytesMax || _loadedBytes >= LoadedBytesMax;
-
-    public bool IsFull => IsHeavy || _rows.Count >= RowsMax;
+    /// <summary>Whether the number of the rows, or the size of their leaves, is enough for one commit.</summary>
+    public bool IsFull => _rows.Count >= RowsMax || _keptBytes >= KeptBytesMax || _loadedBytes >= LoadedBytesMax;
 
     /// <summary>Takes up to about <paramref name="rowsMax"/> more rows. Returns false if none are left.</summary>
     public bool Fill(StoreView view, IEnumerator<RowSummary> dropped, int rowsMax)

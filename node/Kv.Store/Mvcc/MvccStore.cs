@@ -68,6 +68,10 @@ public sealed class MvccStore : IHistory
     /// <summary>Whether all scheduled compactions have finished. Thread-safe.</summary>
     public bool IsCompactionIdle => _compactor.IsIdle;
 
+    /// <summary>The revision of the last compaction whose rows are gone from the file; -1 if there is none.
+    /// Thread-safe.</summary>
+    public long FinishedCompactRevision => _compactor.FinishedRevision;
+
     /// <summary>The hashes computed during recent compactions, oldest first. Thread-safe.</summary>
     public IReadOnlyList<KeyValueHash> CompactionHashes => _compactor.Hashes.ToArray();
 
@@ -236,7 +240,7 @@ public sealed class MvccStore : IHistory
         _space.Backend.Put(StoreBucket.Meta, MetaKeys.ScheduledCompaction, encoded);
 
         StoreCompactor compactor = _compactor;
-        var job = new CompactionJob(revision, previous, KeepsHash: compactor.IsIdle, finished);
+        var job = new CompactionJob(revision, previous, KeepsHash: true, finished);
         compactor.Announce();
         _space.Backend.CommitAfterEntry(() => compactor.Begin(job));
         return KvError.None;
@@ -410,7 +414,10 @@ public sealed class MvccStore : IHistory
 
     private void ResumeCompaction(RestoredKeys keys)
     {
-        var compactor = new StoreCompactor(_space, _compactionLane, _compactions);
+        var compactor = new StoreCompactor(_space, _compactionLane, _compactions)
+        {
+            FinishedRevision = keys.Unfinished?.Previous ?? keys.Compacted,
+        };
         _compactor = compactor;
         if (keys.Unfinished is not { } unfinished)
             return;

@@ -19,6 +19,7 @@ using Kv.Server.Maintenance;
 using Kv.Server.Membership;
 using Kv.Server.Metrics;
 using Kv.Server.Observers;
+using Kv.Server.Pacing;
 using Kv.Server.Tokens;
 using Kv.Store;
 using Kv.Store.Leases;
@@ -93,7 +94,8 @@ internal sealed class CallServer : IAsyncDisposable
         _server.AddUnary("/etcdserverpb.KV/Put", writes.PutAsync);
         _server.AddUnary("/etcdserverpb.KV/Txn", writes.TxnAsync);
         _server.Add(reads.BindRangeStream());
-        var maintenance = new StoreMaintenance(store, new InlineLane(), Time, diagnostics);
+        var pacer = new UpkeepPacer(() => store.Backend.ConsistentIndex, quotaBytes, Time);
+        var maintenance = new StoreMaintenance(store, new InlineLane(), pacer, diagnostics);
         _server.Add(new KvCompactHandler(log, maintenance, authorizer, headers).Bind());
         var leases =
             new LeaseGrpcService(store.Leases, ExpiryTracker, ttlHandler, log, quota, Reads, authorizer, headers);

@@ -3,6 +3,7 @@ using Kv.Node.Tests.Logging;
 using Kv.Server.Maintenance;
 using Kv.Server.Metrics;
 using Kv.Server.Observers;
+using Kv.Server.Pacing;
 using Kv.Store;
 using Kv.Testing.Members;
 
@@ -29,7 +30,8 @@ public sealed class StoreScanTests
         using var release = new ManualResetEventSlim();
         using var leaving = new CancellationTokenSource();
         var diagnostics = new NodeDiagnostics(new NodeMetrics(() => []), new RecordingLogger());
-        var maintenance = new StoreMaintenance(world.Store, new InlineLane(), TimeProvider.System, diagnostics);
+        var pacer = new UpkeepPacer(() => world.Index, quotaBytes: 0, TimeProvider.System);
+        var maintenance = new StoreMaintenance(world.Store, new InlineLane(), pacer, diagnostics);
         Task flood = Task.WhenAll(Enumerable.Range(0, StoreScans.ThreadsMax)
             .Select(_ => StoreScans.RunAsync(() => release.Wait(Eventually.Deadline), default)));
         Task[] abandoned =

@@ -20,10 +20,14 @@ public sealed class CompactionHashTests
                 Apply(RandomWrite(random));
             if (random.Next(8) == 0 && model.Current > model.Compacted + 2)
             {
-                // The second of these overlaps the first, and keeps no hash.
+                // The second of these must wait for the first. It still has a hash, because compactions often wait
+                // while clients write, and the members would otherwise compare nothing.
                 Apply(new CompactionRequest { Revision = Math.Max(model.Compacted, 0) + 1 });
                 Apply(new CompactionRequest { Revision = model.Compacted + 1 });
                 harness.Settle();
+                Assert.Equal(
+                    NaiveHash.InPassing(model, model.Compacted - 1, model.Compacted),
+                    harness.Store.CompactionHashes[^1]);
             }
 
             long previous = model.Compacted;

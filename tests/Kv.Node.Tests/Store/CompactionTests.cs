@@ -76,7 +76,10 @@ public sealed class CompactionTests
 
         Assert.Equal(20, harness.Store.CompactRevision);
         Assert.False(harness.Store.IsCompactionIdle);
+        Assert.Equal(-1, harness.Store.FinishedCompactRevision);
         harness.Settle();
+        harness.Restart();
+        Assert.Equal(20, harness.Store.FinishedCompactRevision);
         Assert.Equal("20.0 21.0", Rows(harness));
         Assert.Equal("20", Finished(harness));
     }
@@ -192,6 +195,30 @@ public sealed class CompactionTests
         KeySpace.EndRead(after);
     }
 
+    [Fact]
+    public void A_compaction_rests_between_its_steps_and_tells_its_pace_of_a_waiting_one()
+    {
+        var pace = new RecordingPace();
+        using var harness = new StoreHarness { Compactions = new CompactionOptions { Pace = pace } };
+        harness.Restart();
+        for (int count = 0; count < 25_000; count++)
+        {
+            harness.Put("a");
+            harness.CommitLane.RunOne();
+        }
+
+        harness.Apply(new CompactionRequest { Revision = 25_000 });
+        while (pace.Rests is not [.., (CompactionStage.Rows, _)])
+            Assert.True(harness.CommitLane.RunOne() | harness.CompactionLane.RunOne());
+        Assert.Equal(-1, harness.Store.FinishedCompactRevision);
+        harness.Apply(new CompactionRequest { Revision = 25_001 });
+        harness.Settle();
+
+        Assert.InRange(pace.Rests.Count(rest => rest == (CompactionStage.Index, false)), 20, 30);
+        Assert.Equal([(CompactionStage.Rows, false), (CompactionStage.Rows, true)], pace.Rests[^2..]);
+        Assert.Equal((2, 25_001), (pace.Starts, harness.Store.FinishedCompactRevision));
+    }
+
     /// <summary>History is read from a read transaction, which still sees rows that a compaction deletes.</summary>
     [Fact]
     public void A_history_read_continues_through_a_compaction()
@@ -274,6 +301,21 @@ public sealed class CompactionTests
         harness.Backend.TryGet(StoreBucket.Meta, "finishedCompactRev"u8, out byte[] value);
         Revision.TryDecode(value, out Revision revision, out _);
         return $"{revision.Main}";
+    }
+
+    private sealed class RecordingPace : ICompactionPace
+    {
+        public int Starts { get; private set; }
+
+        public List<(CompactionStage Stage, bool IsAnotherWaiting)> Rests { get; } = [];
+
+        public void OnStarting() => Starts++;
+
+        public void Rest(CompactionStage stage, bool isAnotherWaiting, Action resume)
+        {
+            Rests.Add((stage, isAnotherWaiting));
+            resume();
+        }
     }
 
     private sealed class PausingSink(Action pause) : IHistorySink

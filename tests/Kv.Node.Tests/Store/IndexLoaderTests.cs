@@ -95,11 +95,11 @@ public sealed class IndexLoaderTests
 
     private static RowSummary[] Compact(KeyIndex index, long revision)
     {
-        var dropped = new RowSorter();
+        var dropped = new List<RowSummary>();
         var scan = new IndexScan(KeyRange.All);
         int budget = int.MaxValue;
         index.Compact(ref scan, revision, ref budget, dropped);
         scan.Dispose();
-        return [.. dropped.Sorted()];
+        return [.. dropped.Order()];
     }
 }

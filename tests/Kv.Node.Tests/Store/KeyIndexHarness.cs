@@ -67,6 +67,24 @@ internal sealed class KeyIndexHarness
         CompactAll(_index, _compacted);
     }
 
+    /// <summary>Compacts in small steps, and changes a key after each of them.</summary>
+    public void CompactBetweenChanges()
+    {
+        _compacted = _random.NextInt64(_compacted, _revision.Main + 1);
+        _model.Compact(_compacted);
+        var scan = new IndexScan(KeyRange.All);
+        while (!scan.IsDone)
+        {
+            int budget = _random.Next(1, 600);
+            _index.Compact(ref scan, _compacted, ref budget);
+            Change();
+            foreach (byte[] key in _keys)
+                CheckGet(key, _random.NextInt64(_compacted, _revision.Main + 1));
+        }
+
+        scan.Dispose();
+    }
+
     public void CheckAll()
     {
         for (int check = 0; check < 5; check++)

@@ -33,6 +33,9 @@ internal sealed class StoreHarness : IDisposable
 
     public ManualLane CompactionLane { get; } = new();
 
+    /// <summary>Takes effect when the store is opened again.</summary>
+    public CompactionOptions? Compactions { get; init; }
+
     public FakeLeases Leases { get; private set; } = new();
 
     public Backend Backend { get; private set; } = null!;
@@ -64,7 +67,7 @@ internal sealed class StoreHarness : IDisposable
             BatchOperationsMax = 100,
             Pages = new PageFileOptions { GrowBytes = 1 << 16, ReservedBytes = 1 << 26 },
         });
-        Store = MvccStore.Open(Backend, Leases, CompactionLane);
+        Store = MvccStore.Open(Backend, Leases, CompactionLane, Compactions);
         Index = Backend.ConsistentIndex;
     }
 

@@ -30,7 +30,7 @@ public sealed class StoreHashTests
             bool isDone = model.Apply(request).Error == KvError.None;
             if (request is CompactionRequest && isDone)
             {
-                NoteCompaction(model, previous, isIdle, cached);
+                cached.Add(NaiveHash.InPassing(model, previous, model.Compacted));
                 for (int turns = random.Next(20); turns > 0; turns--)
                     _ = harness.CommitLane.RunOne() | harness.CompactionLane.RunOne();
                 if (isIdle && random.Next(2) == 0)
@@ -111,22 +111,16 @@ public sealed class StoreHashTests
         Assert.Equal(-1, atCompaction.CompactRevision);
     }
 
-    private static void NoteCompaction(NaiveStore model, long previous, bool wasIdle, List<KeyValueHash> cached)
-    {
-        if (wasIdle)
-            cached.Add(NaiveHash.InPassing(model, previous, model.Compacted));
-    }
-
     private static void Check(StoreHarness harness, NaiveStore model, long revision, List<KeyValueHash> cached)
     {
         KvError error = harness.Store.HashKv(revision, out KeyValueHash actual);
+        Assert.InRange(harness.Store.CompactionHashes.Count, 0, CachedMax);
         KeyValueHash? inPassing = cached
-            .TakeLast(CachedMax)
             .Where(hash => hash.Revision == revision)
             .Cast<KeyValueHash?>()
             .FirstOrDefault();
         if (inPassing is not null && actual == inPassing)
-            return; // the cached hash; absent while the compaction is running
+            return; // the cached hash; absent while the compaction is running, or if it was merged with another
 
         long at = revision == 0 ? model.Current : revision;
         if (at > model.Current)

@@ -1,11 +1,11 @@
 using Kv.Files;
 
-namespace Kv.Server.Opening;
+namespace Kv.Server.Pacing;
 
-/// <summary>Makes a background lane pause between its steps. Locks are not fair, so a thread that takes the index lock
-/// again at once can keep the apply thread waiting for 100 ms.</summary>
+/// <summary>Makes a background lane pause briefly even if its work hurries. Locks are not fair, so a thread that takes
+/// the index lock again at once can keep the apply thread waiting for 100 ms.</summary>
 /// <param name="pause">Blocks the lane's thread for the given time.</param>
-internal sealed class PacedLane(ILane lane, TimeProvider time, Action<TimeSpan> pause) : ILane
+internal sealed class YieldingLane(ILane lane, TimeProvider time, Action<TimeSpan> pause) : ILane
 {
     private static readonly TimeSpan WorkMax = TimeSpan.FromMilliseconds(4);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(1);
