@@ -1,17 +1,19 @@
 #!/usr/bin/env bash
-# Measures how work in the background delays 500 puts a second on one member, for kv-node and for etcd. Each run
-# measures the 99th percentile right before that work, and during it.
+# Measures how work in the background delays 500 calls a second on one member, for kv-node and for etcd. The first two
+# scenarios measure the 99th percentile of puts right before that work, and during it.
 #
-#   tests/Kv.Benchmarks/compare-background.sh [snapshot] [logins]
+#   tests/Kv.Benchmarks/compare-background.sh [snapshot] [logins] [counters]
 #
 # Scenarios:  snapshot   "kv-node snapshot take" stores SNAPSHOT_MIB (256) in SNAPSHOT_TO (the member's disk)
 #             logins     50 logins a second with bcrypt cost 10, for SECONDS_EACH (6)
+#             counters   the longest read of another key in the first SECONDS_EACH of a compaction, which drops
+#                        COUNTER_REVISIONS (3000000) revisions of 300 keys
 # Settings:   those of measure.sh
 set -euo pipefail
 
 members=1
 scenarios=("$@")
-[ $# -gt 0 ] || scenarios=(snapshot logins)
+[ $# -gt 0 ] || scenarios=(snapshot logins counters)
 : "${SECONDS_EACH:=6}"
 source "$(dirname "$0")/measure.sh"
 
@@ -90,6 +92,37 @@ run_logins() {
     headers=(-H "token: $(grep -aoE '[A-Za-z]{16}\.[0-9]+' "$data/token")")
     measure_beside log_in
     note granted_per_second "$(awk "BEGIN { print $(cat "$data/granted") / $SECONDS_EACH }")"
+}
+
+# kv-node writes the history once, and both programs then start from copies of its files.
+start_with_counters() {
+    stop_servers
+    rm -r "$data/m1"
+    if [ ! -d "$data/counters" ]; then
+        extra=(--unsafe-no-fsync --snapshot-count 200)
+        start_servers ours
+        kv_bench txn --sequential --span 100 --total $((${COUNTER_REVISIONS:-3000000} / 100)) --keys 300 \
+            --key-bytes 12 --value-bytes 8
+        stop_servers
+        extra=()
+        mv "$data/m1" "$data/counters"
+    fi
+    cp -a "$data/counters" "$data/m1"
+    sync -f "$data"
+    start_servers "$side"
+}
+
+run_counters() {
+    local load began
+    start_with_counters
+    rm -f "$data/h2.log"
+    paced KV/Range range -c 1 --rps 500 -D $((3 + SECONDS_EACH)) --log-file="$data/h2.log" &
+    load=$!
+    sleep 3
+    began=$(now)
+    ctl compaction "$(revision)" > /dev/null
+    wait "$load"
+    note longest_read_us "$(awk "\$1 >= $began && \$3 > most { most = \$3 } END { print most }" "$data/h2.log")"
 }
 
 run_scenarios

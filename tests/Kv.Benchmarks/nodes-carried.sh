@@ -1,19 +1,20 @@
 #!/usr/bin/env bash
 # Finds the largest Kubernetes cluster whose load three members carry, with TLS and fsync, for kv-node and for etcd.
 #
-#   tests/Kv.Benchmarks/nodes-carried.sh [pods9] [same] [disk] [idle] [heartbeats] [pods30]
+#   tests/Kv.Benchmarks/nodes-carried.sh [pods9] [same] [larger] [disk] [idle] [heartbeats] [pods30]
 #
 # A search moves up or down in steps of 15%, until one size is carried and the next is not. Each trial gets fresh
 # members, and takes two to seven minutes. Each search starts where the last one of the same program ended.
-# "same" runs one trial of SAME (1000) nodes with 9 pods each, to compare CPU and memory. "idle" compares idle members.
-# "disk" is that trial again, and counts what the device of DATA writes for each member.
+# The result depends on the machine, so compare the programs at fixed sizes first. "same" runs one trial of SAME (1000)
+# nodes with 9 pods each, and "larger" one of LARGER (3000) nodes. Both give the CPU, the heap and each phase's p99.
+# "disk" repeats "same", and counts what the device of DATA writes for each member. "idle" compares idle members.
 # Settings: AGE (6 compaction periods that a store has behind it; 0 for one without free pages),
 #           FIRST (the size of the first trial; a second number is for etcd), TRIAL (more options of
 #           "kv-bench kubernetes", such as --no-stream), STORES (a directory that keeps the stores for later runs),
 #           and those of measure.sh
 set -euo pipefail
 
-: "${SAME:=1000}" "${PAIRS:=3}" "${AGE:=6}"
+: "${SAME:=1000}" "${LARGER:=3000}" "${PAIRS:=3}" "${AGE:=6}"
 scenarios=("$@")
 [ $# -gt 0 ] || scenarios=(pods9 same idle)
 members=3
@@ -82,10 +83,14 @@ await_comparison() { # member
 
 trial() { # pods per node, nodes
     start_with_store "$@"
-    local number endpoints=("$(url_of "$leader")")
-    for number in "${!pids[@]}"; do [ "$number" = "$leader" ] || endpoints+=("$(url_of "$number")"); done
+    local number endpoints=("$(url_of "$leader")") processes=("${pids[$leader]}")
+    for number in "${!pids[@]}"; do
+        [ "$number" != "$leader" ] || continue
+        endpoints+=("$(url_of "$number")")
+        processes+=("${pids[$number]}")
+    done
     # shellcheck disable=SC2086
-    timeout 3600 "${bench[@]}" kubernetes --endpoints "${endpoints[@]}" --pids "${pids[@]}" "${probe[@]}" \
+    timeout 3600 "${bench[@]}" kubernetes --endpoints "${endpoints[@]}" --pids "${processes[@]}" "${probe[@]}" \
         --cacert "$data/ca.crt" --cert "$data/member.crt" --key "$data/member.key" \
         --pods-per-node "$1" --nodes "$2" ${TRIAL:-} > "$data/out" || exit 1
     echo "$side, $2 nodes, after $SECONDS s: $(tr -s ' ' < "$data/out" | paste -s -d ,)" >&2
@@ -118,13 +123,18 @@ run_heartbeats() { search 0 "60000 20000"; }
 run_pods9() { search 9 "6087 1495"; }
 run_pods30() { search 30 "4000 800"; }
 
-run_same() {
+measure_at() { # nodes
     local name
-    fair_trial 9 "$SAME"
-    [ "$(told verdict)" = carried ] || echo "$side does not carry $SAME nodes. Lower SAME." >&2
+    fair_trial 9 "$1"
+    [ "$(told verdict)" = carried ] || echo "$side does not carry $1 nodes." >&2
     [ -n "$(told heap_mb)" ] || return 0 # a call failed
-    for name in {,list_,compaction_}write_p99_ms members_millicores heap_mb; do note "$name" "$(told "$name")"; done
+    for name in {,quiet_,list_,compaction_}write_p99_ms {members,leader}_millicores heap_mb compaction_seconds; do
+        note "$name" "$(told "$name")"
+    done
 }
+
+run_same() { measure_at "$SAME"; }
+run_larger() { measure_at "$LARGER"; }
 
 # Without --disk, whose own writes the device would count.
 run_disk() {

@@ -1,5 +1,6 @@
 using Etcdserverpb;
 using Google.Protobuf;
+using Grpc.Core;
 
 namespace Kv.Benchmarks.Kubernetes;
 
@@ -96,12 +97,13 @@ public sealed class ControlPlane(Profile profile, int nodes, StoreClient store)
     public async Task AddEventAsync(int seconds) =>
         await Events.CreateAsync(Interlocked.Increment(ref _events), await LeaseAsync(1, seconds));
 
-    /// <summary>Returns when the first member has removed the history.</summary>
+    /// <summary>Compacts as Kubernetes does, which does not ask for a physical compaction. Returns when all members
+    /// have removed the history.</summary>
     public async Task CompactAsync(long revision, CancellationToken cancellationToken)
     {
         await PutAsync(cancellationToken);
-        await _kv.CompactAsync(
-            new CompactionRequest { Revision = revision, Physical = true }, cancellationToken: cancellationToken);
+        await _kv.CompactAsync(new CompactionRequest { Revision = revision }, cancellationToken: cancellationToken);
+        await Task.WhenAll(store.Members.Select(member => UntilCompactedAsync(member, revision, cancellationToken)));
     }
 
     /// <summary>Makes the next event take a new lease.</summary>
@@ -109,6 +111,21 @@ public sealed class ControlPlane(Profile profile, int nodes, StoreClient store)
     {
         lock (_lock)
             _lease = default;
+    }
+
+    // Both programs refuse a repeated physical compaction only after they have finished the first one. The call has no
+    // deadline, because kv-node would hurry to meet it.
+    private static async Task UntilCompactedAsync(KV.KVClient member, long revision, CancellationToken token)
+    {
+        try
+        {
+            var repeated = new CompactionRequest { Revision = revision, Physical = true };
+            await member.CompactAsync(repeated, cancellationToken: token);
+        }
+        catch (RpcException refused) when (refused.StatusCode == StatusCode.OutOfRange)
+        {
+            // The revision has been compacted.
+        }
     }
 
     // The writes of one compaction period. A transaction must not have a key twice, so it has at most one put per node.

@@ -16,13 +16,16 @@ public sealed class StoreClient : IDisposable
     public StoreClient(IReadOnlyList<string> endpoints, Func<GrpcChannelOptions> options)
     {
         (_endpoints, _options) = (endpoints, options);
-        ClientChannel first = OpenChannel();
-        Kv = new KV.KVClient(first.CreateCallInvoker());
-        Leases = new Lease.LeaseClient(first.CreateCallInvoker());
+        ClientChannel[] channels = [.. endpoints.Select(OpenChannel)];
+        Members = [.. channels.Select(channel => new KV.KVClient(channel.CreateCallInvoker()))];
+        Leases = new Lease.LeaseClient(channels[0].CreateCallInvoker());
     }
 
     /// <summary>For the calls that are large or rare.</summary>
-    public KV.KVClient Kv { get; }
+    public KV.KVClient Kv => Members[0];
+
+    /// <summary>A client for each endpoint.</summary>
+    public IReadOnlyList<KV.KVClient> Members { get; }
 
     public Lease.LeaseClient Leases { get; }
 
@@ -40,11 +43,11 @@ public sealed class StoreClient : IDisposable
         return connection;
     }
 
-    private ClientChannel OpenChannel()
+    private ClientChannel OpenChannel(string endpoint)
     {
         GrpcChannelOptions own = _options();
         own.MaxReceiveMessageSize = null;
-        var channel = new ClientChannel(_endpoints[0], own);
+        var channel = new ClientChannel(endpoint, own);
         _opened.Add(channel);
         return channel;
     }

@@ -17,7 +17,7 @@ public sealed class Trial
 
     private static readonly TimeSpan SettleLimit = TimeSpan.FromSeconds(30);
 
-    // The other members finish a little later, and so does the garbage collection after a list.
+    // A phase includes the garbage collection and the writes to the disk that follow it.
     private static readonly TimeSpan Aftermath = TimeSpan.FromSeconds(1);
 
     private readonly ControlPlane _plane;

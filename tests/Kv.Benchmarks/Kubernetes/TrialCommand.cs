@@ -21,7 +21,7 @@ public sealed class TrialCommand
 
     private readonly Option<int[]> _processes = new("--pids")
     {
-        Description = "The members' processes, to tell what they used.",
+        Description = "The members' processes, with the leader first, to tell what they used.",
         AllowMultipleArgumentsPerToken = true,
     };
 

@@ -58,6 +58,7 @@ public sealed record TrialResult(Cycle Cycle, CycleLatencies Writes, CycleLatenc
         ("list_seconds", Cycle.Length(Phase.List).TotalSeconds),
         ("compaction_seconds", Cycle.Length(Phase.Compaction).TotalSeconds),
         ("members_millicores", Millicores(each => each.MembersCpu)),
+        ("leader_millicores", Millicores(each => each.LeaderCpu)),
         ("generator_millicores", Millicores(each => each.OwnCpu)),
         ("heap_mb", HeapBytes / 1e6),
         .. DiskFigures("disk_kb_per_second", disk => disk.Bytes / 1000),
@@ -84,13 +85,19 @@ public sealed record TrialResult(Cycle Cycle, CycleLatencies Writes, CycleLatenc
     {
         public DeviceWrites? Disk { get; init; }
 
+        /// <summary>The CPU time of the first of the processes, which should be the leader.</summary>
+        public TimeSpan LeaderCpu { get; init; }
+
         public static Usage Read(IEnumerable<int> processes)
         {
             ServerUsage[] members = [.. processes.Select(ServerUsage.TryRead).OfType<ServerUsage>()];
             return new(
                 TimeSpan.FromTicks(members.Sum(each => each.Cpu.Ticks)),
                 Environment.CpuUsage.TotalTime,
-                members.Select(each => each.AnonymousBytes).DefaultIfEmpty().Max());
+                members.Select(each => each.AnonymousBytes).DefaultIfEmpty().Max())
+            {
+                LeaderCpu = members.Select(each => each.Cpu).FirstOrDefault(),
+            };
         }
     }
 }
