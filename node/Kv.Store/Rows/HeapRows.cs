@@ -10,7 +10,11 @@ internal sealed class HeapRows : IPackedRows
     public HeapRows(ReadOnlySpan<RowSummary> rows)
     {
         byte[] buffer = RowPacking.PackIntoRented(rows, out int length);
-        _packed = buffer[..length];
+
+        // A compaction keeps these arrays for seconds. In the young generation, collections would copy megabytes of
+        // them while all clients wait, but they never move a pinned array.
+        _packed = GC.AllocateUninitializedArray<byte>(length, pinned: true);
+        buffer.AsSpan(0, length).CopyTo(_packed);
         ArrayPool<byte>.Shared.Return(buffer);
     }
 
