@@ -67,7 +67,7 @@ internal sealed class OfflineStore(IDisk disk, MemberFiles files, PageFileOption
     public void RaiseRevision(long revision) => Rewrite((file, write) =>
     {
         if (RestoredRevision.Read(file) < revision)
-            RestoredRevision.Raise(file, write, revision);
+            RestoredRevision.Raise(write, revision);
     });
 
     /// <summary>The database must be closed.</summary>

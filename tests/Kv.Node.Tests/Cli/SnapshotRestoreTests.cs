@@ -1,8 +1,12 @@
 using System.Text;
+using Google.Protobuf;
 using Kv.Files;
 using Kv.Files.Log;
 using Kv.Files.Pages;
+using Kv.Node.Tests.Store;
+using Kv.Store;
 using Kv.Testing;
+using Mvccpb;
 
 namespace Kv.Node.Tests.Cli;
 
@@ -102,6 +106,34 @@ public sealed class SnapshotRestoreTests
     }
 
     [Fact]
+    public void The_row_of_a_bumped_revision_has_sub_revision_0_as_with_etcdutl()
+    {
+        using TempDirectory directory = Fixture.Decompress("3.7.1-snapshot.db");
+        string file = directory["3.7.1-snapshot.db"];
+        string data = directory["data"];
+
+        // The snapshot ends with the third change of a transaction. Its checksum is cut off, because it would not fit.
+        const int ChecksumBytes = 32;
+        File.WriteAllBytes(file, File.ReadAllBytes(file)[..^ChecksumBytes]);
+        using (var snapshot = PageFile.Open(new RealDisk(), file, new PageFileOptions()))
+        {
+            using WriteTransaction write = snapshot.BeginWrite();
+            var row = new KeyValue { Key = "a".Bytes(), CreateRevision = 133, ModRevision = 133, Version = 1 };
+            write.CreateBucketIfMissing("key"u8).Put(RowKey(new Revision(133, Sub: 2)), row.ToByteArray());
+            write.Commit();
+        }
+
+        (int exit, _, string error) = NodeCommandsTests.Run(
+            "snapshot", "restore", file, "--data-dir", data, "--skip-hash-check", "--bump-revision=1000",
+            "--mark-compacted");
+
+        Assert.True(exit == 0, error);
+        using PageFile pages = OpenPages(data);
+        using ReadTransaction read = pages.BeginRead();
+        Assert.Equal(Encoding.Latin1.GetString(RowKey(new Revision(1133, Sub: 0))) + "=", Rows(read, "key")[^1]);
+    }
+
+    [Fact]
     public void A_damaged_snapshot_is_refused_and_leaves_no_page_file()
     {
         using TempDirectory directory = Fixture.Decompress("3.7.1-snapshot.db");
@@ -157,6 +189,13 @@ public sealed class SnapshotRestoreTests
             ["snapshot", "restore", file, "--data-dir", directory["data"], .. more]);
         Assert.Equal((1, ""), (exit, output));
         return error;
+    }
+
+    private static byte[] RowKey(Revision revision)
+    {
+        byte[] key = new byte[Revision.EncodedBytes];
+        revision.Encode(key, isDelete: false);
+        return key;
     }
 
     private static PageFile OpenPages(string data) =>

@@ -59,9 +59,9 @@ internal sealed class MemberWriter(IDisk disk, RestoreOptions options, MemberSta
         meta.Put(ConfStates.Key, ConfStates.ToJson(Conf));
         long highest = checked(RestoredRevision.Read(pages) + replayed.SkippedRevisions);
         if (options.MinRevision > highest)
-            RestoredRevision.Raise(pages, write, options.MinRevision);
+            RestoredRevision.Raise(write, options.MinRevision);
         else if (options.BumpRevision > 0)
-            RestoredRevision.Raise(pages, write, checked(highest + options.BumpRevision));
+            RestoredRevision.Raise(write, checked(highest + options.BumpRevision));
         options.Root?.AddTo(pages, write, ClusterId);
         write.Commit();
     }

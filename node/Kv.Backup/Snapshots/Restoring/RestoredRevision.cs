@@ -31,12 +31,13 @@ public static class RestoredRevision
 
     /// <summary>Writes an empty row at a revision above the current one, as etcdutl does. The node completes the
     /// compaction when it starts.</summary>
-    public static void Raise(PageFile pages, WriteTransaction write, long revision)
+    public static void Raise(WriteTransaction write, long revision)
     {
+        // The row's key is part of the store's hash. It must have etcdutl's sub-revision, which is 0, so that members
+        // agree even if some were restored with etcdutl.
         Span<byte> key = stackalloc byte[Revision.EncodedBytes];
-        (ReadLast(pages) with { Main = revision }).Encode(key, isDelete: false);
-        write.CreateBucketIfMissing("key"u8).Put(key, []);
         new Revision(revision, Sub: 0).Encode(key, isDelete: false);
+        write.CreateBucketIfMissing("key"u8).Put(key, []);
         write.CreateBucketIfMissing("meta"u8).Put("scheduledCompactRev"u8, key);
     }
 
