@@ -25,6 +25,7 @@ internal sealed class KvWriteHandler(
     Quota quota,
     WriteAdmission admission,
     KvReadHandler reads,
+    TxnRevisionCheck revisions,
     int txnOpsMax,
     ProposalObserver observer)
 {
@@ -50,6 +51,9 @@ internal sealed class KvWriteHandler(
 
     private static ReadOnlyMemory<byte> BodyOf(byte[] entry) => entry.AsMemory(LoggedRequest.BodyRangeOf(entry));
 
+    private static bool NeedsRevisionCheck(RequestOpKind kind, ReadOnlySpan<byte> body) =>
+        kind == RequestOpKind.Txn && TxnRevisionCheck.IsNeeded(body);
+
     private ValueTask<Status> WriteAsync(
         RequestOpKind kind, in ReadOnlySequence<byte> request, GrpcCall call, MessageWriter reply)
     {
@@ -71,6 +75,8 @@ internal sealed class KvWriteHandler(
         // Permissions come first: a quota's refusal tells whether a key exists, and admission reserves memory.
         if (authorizer.CheckWrite(caller, FieldOf(kind), body.Span) != KvError.None)
             return CatchUpAndWriteAsync(kind, body, call, reply);
+        if (NeedsRevisionCheck(kind, body.Span))
+            return CatchUpAndWriteAsync(kind, body, call, reply);
         error = CheckQuota(kind, body.Span);
         if (error != KvError.None)
             return RefuseAsync(error);
@@ -80,7 +86,7 @@ internal sealed class KvWriteHandler(
     }
 
     // This member may not have applied a recent grant, or the end of an alarm. After a grant, the entry needs the new
-    // auth revision.
+    // auth revision. The member may also lack the revision that a transaction reads, or a compaction of that revision.
     private async ValueTask<Status> CatchUpAndWriteAsync(
         RequestOpKind kind, ReadOnlyMemory<byte> body, GrpcCall call, MessageWriter reply)
     {
@@ -90,6 +96,8 @@ internal sealed class KvWriteHandler(
             error = authorizer.CheckWrite(caller, FieldOf(kind), body.Span);
         if (error == KvError.None)
             error = CheckQuota(kind, body.Span);
+        if (error == KvError.None && NeedsRevisionCheck(kind, body.Span))
+            error = await LongReadLane.Shared.RunAsync(() => revisions.Check(body.Span), call);
         if (error != KvError.None)
             return await RefuseAsync(error);
         return await AdmitLargeAsync(kind, Encode(kind, new ReadOnlySequence<byte>(body), caller), call, reply);

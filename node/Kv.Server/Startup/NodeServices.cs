@@ -225,7 +225,9 @@ internal sealed class NodeServices : IDisposable
         var admission =
             new WriteAdmission(_member.Store.Kv, Budget, _configuration.Limits.MessageBytesMax, _diagnostics.Log);
         int txnOpsMax = _configuration.Limits.TxnOperationsMax;
-        var writes = new KvWriteHandler(_proposer, _authorizer, Quota, admission, reads, txnOpsMax, _proposals);
+        var revisions = new TxnRevisionCheck(_member.Store);
+        var writes =
+            new KvWriteHandler(_proposer, _authorizer, Quota, admission, reads, revisions, txnOpsMax, _proposals);
         server.AddUnary("/etcdserverpb.KV/Range", reads.RangeAsync);
         server.AddUnary("/etcdserverpb.KV/Put", writes.PutAsync);
         server.AddUnary("/etcdserverpb.KV/DeleteRange", writes.DeleteRangeAsync);

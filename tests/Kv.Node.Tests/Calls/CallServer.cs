@@ -77,7 +77,8 @@ internal sealed class CallServer : IAsyncDisposable
             messageBytes: 1 << 20);
         var budget = new CallBudget(memory, GrpcErrors.ToStatus(KvError.Overloaded));
         var guard = new WriteAdmission(store.Kv, budget, rowBytesMax: 1 << 20, diagnostics.Log);
-        var writes = new KvWriteHandler(proposer, authorizer, quota, guard, reads, txnOpsMax: 128, proposals);
+        var writes = new KvWriteHandler(
+            proposer, authorizer, quota, guard, reads, new TxnRevisionCheck(store), txnOpsMax: 128, proposals);
         ExpiryTracker = new LeaseExpiryTracker(store.Leases, Time, new LeaseExpiryOptions());
         var leader = new LeaderForwarder(view, store.Members, peers: null!, Time, Eventually.Deadline); // unused
         var proof = new LeadershipProof(view, Time, ElectionTimeout);
