@@ -11,14 +11,14 @@ namespace Kv.Interop.Tests.Differential;
 internal sealed class DifferentialRun : IAsyncDisposable
 {
     private const string OperationsVariable = "KV_DIFFERENTIAL_OPERATIONS";
-    private const int RoundOperationsMax = 6000;
+    private const int RoundOperationsMax = 8000;
     private const int OutputLinesMax = 25;
 
     private static readonly int OperationCount = TestScale.Of(OperationsVariable, 10_000);
 
     // Each fault occurs at least once.
     private static readonly int RoundCount =
-        Math.Max(Enum.GetValues<Fault>().Length, OperationCount / RoundOperationsMax);
+        Math.Max(Enum.GetValues<Fault>().Length, (OperationCount + RoundOperationsMax - 1) / RoundOperationsMax);
 
     private static readonly int RoundOperationCount = (OperationCount + RoundCount - 1) / RoundCount;
 
@@ -36,7 +36,7 @@ internal sealed class DifferentialRun : IAsyncDisposable
         var seeds = new Random(seed);
         _faults = ShuffleFaults(new Random(seeds.Next()));
         _model = new Model(_folder, new Random(seeds.Next()));
-        _members = new Members(_folder, snapshotCount: Math.Max(50, RoundOperationCount / 10));
+        _members = new Members(_folder, snapshotCount: Math.Max(100, RoundOperationCount / 10));
         _programs = new ProgramMix(otherPrograms, new Random(seeds.Next()));
         var client = new ClusterClient(_members, _journal, new Random(seeds.Next()));
         var injector = new FaultInjector(_members, client, _programs, _folder, _journal, new Random(seeds.Next()));

@@ -36,7 +36,9 @@ internal sealed class Server(NodeProgram program, NodeSettings settings) : IAsyn
     /// <summary>Starts the process, and does not wait until it serves.</summary>
     public void Launch()
     {
-        _process = NodeProcess.Launch(Program, Settings);
+        // With one thread and fewer collections, etcd needs much less of the CPU that all servers share.
+        var variables = new Dictionary<string, string>(Settings.Environment) { ["GOMAXPROCS"] = "1", ["GOGC"] = "400" };
+        _process = NodeProcess.Launch(Program, Settings with { Environment = variables });
         _grpc = new RawGrpc(_process.Url);
     }
 

@@ -82,12 +82,12 @@ internal sealed class ClusterClient(Members members, Journal journal, Random ran
         foreach (Exchange read in reads)
             journal.AddOperation(read, member);
 
-        // The linearizable reads go first, so that they find out by themselves whether the member lags.
+        // The linearizable reads go first, because they must be right even if the member lags. Once one of them has
+        // succeeded, the member has caught up for the others.
         Exchange[] linearizable = [.. reads.Where(read => !read.MayBeStale)];
         await CompareAsync(linearizable, member);
-        if (linearizable.Length == reads.Length)
-            return;
-        await member.CatchUpAsync();
+        if (!linearizable.Any(read => read.Expected.Succeeded))
+            await member.CatchUpAsync();
         await CompareAsync(reads.Where(read => read.MayBeStale), member);
     }
 

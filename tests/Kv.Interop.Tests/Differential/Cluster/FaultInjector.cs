@@ -1,8 +1,4 @@
-using System.Diagnostics;
-using System.Globalization;
-using System.Text.RegularExpressions;
 using Etcdserverpb;
-using Google.Protobuf;
 using Kv.Interop.Tests.Processes;
 
 namespace Kv.Interop.Tests.Differential;
@@ -13,11 +9,6 @@ internal sealed class FaultInjector(
     Members members, ClusterClient client, ProgramMix programs, RunFolder folder, Journal journal, Random random)
 {
     private const string SnapshotArrives = "receiving database snapshot";
-
-    private static readonly Regex CompactIndex = new("\"compacted Raft logs\",\"compact-index\":([0-9]+)");
-
-    // This request adds an entry to the log, and changes nothing.
-    private static readonly DeleteRangeRequest Filler = new() { Key = ByteString.CopyFromUtf8("never written") };
 
     private readonly MemberReplacement _replacement = new(members);
 
@@ -142,7 +133,7 @@ internal sealed class FaultInjector(
             if (victim.IsStarted)
                 return; // all members were restarted during the round
             foreach (Server member in members.Serving)
-                await FillLogUntilDroppedAsync(member, lastIndex);
+                await LogFiller.FillUntilDroppedAsync(member, lastIndex, members.SnapshotCount);
             Relaunch(victim);
             if (victim.Program.IsOurs && random.OneIn(2))
             {
@@ -151,18 +142,6 @@ internal sealed class FaultInjector(
                 await victim.KillAsync();
             }
         };
-    }
-
-    private static async Task FillLogUntilDroppedAsync(Server member, ulong index)
-    {
-        var waited = Stopwatch.StartNew();
-        while (!CompactIndex.Matches(member.Output).Any(found => IndexOf(found) > index))
-        {
-            Assert.True(waited.Elapsed < Server.WaitMax, $"{member} does not drop entry {index} from its log.");
-            await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => member.AskAsync<DeleteRangeResponse>(Filler)));
-        }
-
-        static ulong IndexOf(Match found) => ulong.Parse(found.Groups[1].ValueSpan, CultureInfo.InvariantCulture);
     }
 
     private Func<Task> Defragment()

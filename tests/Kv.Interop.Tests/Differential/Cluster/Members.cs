@@ -12,6 +12,8 @@ internal sealed class Members(RunFolder folder, int snapshotCount) : IAsyncDispo
 
     public IReadOnlyList<Server> All => _all;
 
+    public int SnapshotCount => snapshotCount;
+
     /// <summary>The member that a fault has taken out. It gets no operations, even if it already runs again.</summary>
     public Server? Absent { get; set; }
 
