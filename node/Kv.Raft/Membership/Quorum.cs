@@ -19,6 +19,15 @@ internal sealed class Quorum(Progress[] voters, Progress[] votersOutgoing)
     /// <summary>Whether <paramref name="self"/> is the only voter.</summary>
     public bool IsOnly(NodeId self) => !IsJoint && voters.Length == 1 && voters[0].Id == self;
 
+    /// <summary>Whether two different voters are a majority. During joint consensus, the answer is always no.</summary>
+    public bool IsMajority(NodeId one, NodeId other)
+    {
+        if (IsJoint || one == other)
+            return false;
+
+        return IsVoter(one) && IsVoter(other) && voters.Length <= 3;
+    }
+
     /// <summary>The highest number that a majority has reached.</summary>
     public ulong Agreed(Func<Progress, ulong> reached) =>
         Math.Min(Agreed(voters, reached), Agreed(votersOutgoing, reached));
@@ -31,6 +40,17 @@ internal sealed class Quorum(Progress[] voters, Progress[] votersOutgoing)
             return VoteResult.Lost;
 
         return result == outgoing ? result : VoteResult.Pending;
+    }
+
+    private bool IsVoter(NodeId id)
+    {
+        foreach (Progress voter in voters)
+        {
+            if (voter.Id == id)
+                return true;
+        }
+
+        return false;
     }
 
     private static ulong Agreed(Progress[] of, Func<Progress, ulong> reached)

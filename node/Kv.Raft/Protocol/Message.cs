@@ -36,7 +36,8 @@ public sealed class Message
     public ulong Term { get; init; }
 
     /// <summary>The term of the entry at <see cref="Index"/> or, in an append rejection, at <see cref="RejectHint"/>.
-    /// In a heartbeat: the <see cref="CampaignTurn"/>; etcd neither sets nor reads it there.</summary>
+    /// In a heartbeat: the <see cref="CampaignTurn"/>. In a ReadIndex request: the term of the follower that asks. etcd
+    /// neither sets nor reads the field in those two messages.</summary>
     public ulong LogTerm { get; init; }
 
     /// <summary>In an append: the index before <see cref="Entries"/>. In a vote request: the candidate's last index. In

@@ -9,12 +9,15 @@ internal sealed class Forwarder(RaftState state)
     public void ForwardProposal(EntryType type, ReadOnlyMemory<byte> data, object? tag) =>
         _proposals.Add(new Entry(EntryId.Zero, type, data, tag));
 
+    /// <summary>Asks the leader for a read index. The request carries this node's term in LogTerm, which etcd ignores.
+    /// Term must stay zero, because an etcd follower panics when it relays a request that has one.</summary>
     public void ForwardRead(ReadOnlyMemory<Entry> context) =>
         state.Outbox.Send(new Message
         {
             Type = MessageType.ReadIndex,
             To = state.Leader,
             From = state.Id,
+            LogTerm = state.Term,
             Entries = context,
         });
 
@@ -36,7 +39,8 @@ internal sealed class Forwarder(RaftState state)
             state.Held.Add(entry);
     }
 
-    /// <summary>Forwards a message, other than a proposal, from a node that mistook this one for the leader.</summary>
+    /// <summary>Forwards a message, other than a proposal, from a node that mistook this one for the leader. A
+    /// relayed ReadIndex request loses its sender's term, so the leader confirms it with heartbeats.</summary>
     public void Relay(Message message)
     {
         if (state.Leader == NodeId.None || state.Leader == message.From)

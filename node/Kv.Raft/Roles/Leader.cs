@@ -140,6 +140,19 @@ internal sealed class Leader
 
     public bool TryAskRead(in ReadRequest request) => _reads.TryAsk(request);
 
+    /// <summary>Handles the ReadIndex request of another member.</summary>
+    public void OnReadIndex(Message message, ReadOnlyMemory<byte> context)
+    {
+        var request = new ReadRequest(message.From, Context: 0, context);
+
+        // While the log may hold a membership change that this leader has not applied, other members may already count
+        // other voters. Leaving that case to the heartbeats keeps the argument for the shortcut to one membership.
+        if (!IsConfPending && _reads.TryAnswerAtOnce(request, askedInTerm: message.LogTerm))
+            return;
+
+        _reads.TryAsk(request);
+    }
+
     public void BeginTransfer(NodeId to)
     {
         if (_state.Tracker.Find(to) is not { IsLearner: false } follower || to == TransferTo)

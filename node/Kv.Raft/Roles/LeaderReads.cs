@@ -4,14 +4,43 @@ namespace Kv.Raft;
 
 /// <summary>Serves ReadIndex requests on the leader. The commit index is safe to read at if this node is still the
 /// leader after the request arrived. It confirms that by getting a majority to answer a later heartbeat (Raft §8;
-/// ReadOnlySafe in etcd).</summary>
+/// ReadOnlySafe in etcd). In a cluster of three voters, a follower's request needs no heartbeat; see
+/// <see cref="TryAnswerAtOnce"/>.</summary>
 internal sealed class LeaderReads(RaftState state)
 {
     private readonly ReadOnlyQueue _queue = new();
 
     private RaftLog Log => state.Log;
 
+    // A new leader knows the true commit index only after it commits an entry of its own term (§8). This includes a
+    // sole voter, whose restored commit index may be too low.
+    private bool HasCommittedInTerm => Log.TryTerm(Log.Committed, out ulong term) && term == state.Term;
+
     public bool TryAsk(in ReadRequest request) => _queue.TryAdd(request);
+
+    /// <summary>Answers a follower's request without a round of heartbeats, if the leader and that follower are a
+    /// majority.
+    /// <para>A heartbeat response proves that its sender was still in the leader's term after the read began. A request
+    /// that carries the leader's term proves the same of its own sender, because a follower sends it after the read
+    /// began. Neither member had then voted in a later term, so no later leader can have acknowledged a write before
+    /// the read began. node/DESIGN.md has the whole argument, under "Linearizable reads at a follower".</para>
+    /// </summary>
+    /// <param name="askedInTerm">The follower's term when it sent the request, or zero if it did not say.</param>
+    /// <returns>False if the request needs a round of heartbeats.</returns>
+    public bool TryAnswerAtOnce(in ReadRequest request, ulong askedInTerm)
+    {
+        if (askedInTerm != state.Term || !HasCommittedInTerm)
+            return false;
+
+        // A follower that is ahead of the leader has another history, so its heartbeat responses do not count either.
+        if (state.Tracker.Find(request.From) is not { IsAhead: false })
+            return false;
+        if (!state.Tracker.Quorum.IsMajority(state.Id, request.From))
+            return false;
+
+        Answer(request, Log.Committed);
+        return true;
+    }
 
     public void Clear() => _queue.Clear();
 
@@ -23,11 +52,8 @@ internal sealed class LeaderReads(RaftState state)
     /// to send now, or empty if none is needed.</summary>
     public ReadOnlyMemory<byte> Proceed()
     {
-        // A new leader knows the true commit index only after it commits an entry of its own term (§8). This includes a
-        // sole voter, whose restored commit index may be too low.
         ReadOnlyMemory<byte> context = default;
-        bool hasCommittedInTerm = Log.TryTerm(Log.Committed, out ulong term) && term == state.Term;
-        if (_queue.HasGathered && hasCommittedInTerm)
+        if (_queue.HasGathered && HasCommittedInTerm)
         {
             _queue.BeginRound(Log.Committed);
             if (state.Tracker.Self is { } self)

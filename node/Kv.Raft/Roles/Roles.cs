@@ -234,7 +234,7 @@ internal sealed class Roles
                 _leader.OnPropose(message);
                 break;
             case MessageType.ReadIndex when ReadContext.TryGet(message, out ReadOnlyMemory<byte> context):
-                _leader.TryAskRead(new ReadRequest(message.From, Context: 0, context));
+                _leader.OnReadIndex(message, context);
                 break;
             case MessageType.TransferLeader:
                 BeginTransfer(message.From);

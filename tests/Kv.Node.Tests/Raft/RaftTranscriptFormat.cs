@@ -159,6 +159,8 @@ internal static class RaftTranscriptFormat
             text += $" after={message.LogTerm}/{message.Index}";
         else if (message.Type is MessageType.AppendResponse or MessageType.ReadIndexResponse)
             text += $" index={message.Index}";
+        else if (message is { Type: MessageType.ReadIndex, LogTerm: > 0 })
+            text += $" asked-in={message.LogTerm}";
         if (message.Reject)
             text += " rejected";
         if (message is { Reject: true, Type: MessageType.AppendResponse })
