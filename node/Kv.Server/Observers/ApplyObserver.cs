@@ -23,15 +23,17 @@ internal sealed class ApplyObserver : IApplyObserver
     private readonly OutcomeHistogram?[] _first = new OutcomeHistogram?[FirstFields];
     private readonly Dictionary<int, OutcomeHistogram> _others = [];
     private readonly ClusterStateReporter _notices;
+    private readonly LogSampler _slowApplies;
     private bool _hasToldV2;
     private long _last;
 
-    public ApplyObserver(NodeMetrics metrics, StoreParts store, TimeSpan slow, ILogger log)
+    public ApplyObserver(NodeMetrics metrics, StoreParts store, TimeSpan slow, ILogger log, TimeProvider? time = null)
     {
         _metrics = metrics;
         _store = store;
         _slow = slow;
         _log = log;
+        _slowApplies = new LogSampler(time ?? TimeProvider.System);
         _notices = new ClusterStateReporter(metrics.Server, store, log);
     }
 
@@ -80,10 +82,13 @@ internal sealed class ApplyObserver : IApplyObserver
     private void LogSlow(ReadOnlySpan<byte> entry, TimeSpan took, KvError error, Reply? reply)
     {
         _metrics.Server.Proposals.SlowApplies.Increment();
+        if (!_slowApplies.ShouldLog(out long omitted))
+            return;
+
         int size = reply?.Message?.CalculateSize() ?? (int)(reply?.Writer.EncodedBytes ?? 0);
         SlowRequestLog.LogApply(
             _log, took, _slow, "", RequestNames.Describe(entry), $"size:{size.ToString(CultureInfo.InvariantCulture)}",
-            error);
+            error, omitted);
     }
 
     private void Notice(int field, ReadOnlySpan<byte> entry)

@@ -6,6 +6,7 @@ using Kv.Grpc;
 using Kv.Replication;
 using Kv.Server.Audit;
 using Kv.Server.Leaders;
+using Kv.Server.Logging;
 using Kv.Server.Metrics;
 using Kv.Server.Tracing;
 using Kv.Server.Usage;
@@ -29,6 +30,8 @@ internal sealed class CallObserver(
 {
     private const string VersionHeader = "client-api-version";
     private const string LeaderHeader = "hasleader";
+
+    private readonly LogSampler _slowCalls = new(clock);
 
     public CallerUsage Callers { get; init; } = new();
 
@@ -83,8 +86,8 @@ internal sealed class CallObserver(
         long end = call.DoneAt != 0 ? call.DoneAt : Stopwatch.GetTimestamp();
         TimeSpan took = Stopwatch.GetElapsedTime(call.BegunAt, end);
         times?.Observe(call.Called, took);
-        if (isUnary && took > slow)
-            SlowRequestLog.LogUnary(log, call, clock.GetUtcNow() - took, took);
+        if (isUnary && took > slow && _slowCalls.ShouldLog(out long omitted))
+            SlowRequestLog.LogUnary(log, call, clock.GetUtcNow() - took, took, omitted);
     }
 
     private static bool WantsLeader(GrpcCall call) =>

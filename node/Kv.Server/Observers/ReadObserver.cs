@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Kv.Grpc;
+using Kv.Server.Logging;
 using Kv.Server.Metrics;
 using Kv.Store;
 using Microsoft.Extensions.Logging;
@@ -13,6 +14,7 @@ internal sealed class ReadObserver(NodeMetrics metrics, TimeSpan slow, ILogger l
 {
     private readonly OutcomeHistogram _ranges = metrics.Requests.RequestOf("Range");
     private readonly OutcomeHistogram _txns = metrics.Requests.RequestOf("ReadonlyTxn");
+    private readonly LogSampler _slowReads = new(TimeProvider.System);
 
     public void OnRange(GrpcCall call, KvError error, long replyBytes)
     {
@@ -21,7 +23,7 @@ internal sealed class ReadObserver(NodeMetrics metrics, TimeSpan slow, ILogger l
         metrics.Requests.Range.Observe(took, error == KvError.None);
         _ranges.Observe(took, error == KvError.None);
         if (took > slow)
-            LogSlow(call, took, "read-only range ", $"size:{Text(replyBytes)}", error);
+            LogSlow(call, took, "read-only range ", replyBytes, error);
     }
 
     /// <summary>Counts a streamed range. It is not timed, because its duration depends on the client's speed.
@@ -38,7 +40,7 @@ internal sealed class ReadObserver(NodeMetrics metrics, TimeSpan slow, ILogger l
         TimeSpan took = Finish(call);
         _txns.Observe(took, error == KvError.None);
         if (took > slow)
-            LogSlow(call, took, "read-only txn ", "", error);
+            LogSlow(call, took, "read-only txn ", replyBytes: null, error);
     }
 
     private static TimeSpan Finish(GrpcCall call)
@@ -49,9 +51,13 @@ internal sealed class ReadObserver(NodeMetrics metrics, TimeSpan slow, ILogger l
 
     private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
 
-    private void LogSlow(GrpcCall call, TimeSpan took, string prefix, string response, KvError error)
+    private void LogSlow(GrpcCall call, TimeSpan took, string prefix, long? replyBytes, KvError error)
     {
         metrics.Server.Proposals.SlowApplies.Increment();
-        SlowRequestLog.LogApply(log, took, slow, prefix, $"size:{Text(call.ReceivedBytes)}", response, error);
+        if (!_slowReads.ShouldLog(out long omitted))
+            return;
+
+        string response = replyBytes is { } bytes ? $"size:{Text(bytes)}" : "";
+        SlowRequestLog.LogApply(log, took, slow, prefix, $"size:{Text(call.ReceivedBytes)}", response, error, omitted);
     }
 }

@@ -7,7 +7,9 @@ using Microsoft.Extensions.Logging;
 namespace Kv.Server.Observers;
 
 /// <summary>Logs slow requests with etcd's texts and field names. It cannot use <c>LoggerMessage</c>, because some
-/// field names contain spaces.</summary>
+/// field names contain spaces.
+/// <para>In an overload every request is slow, and a line for each would take CPU from the requests. Callers therefore
+/// ask a <see cref="Logging.LogSampler"/> first, and pass on how many warnings it has left out.</para></summary>
 internal static class SlowRequestLog
 {
     private static readonly EventId Apply = new(0, "SlowApply");
@@ -21,7 +23,8 @@ internal static class SlowRequestLog
         string prefix,
         string request,
         string response,
-        KvError error)
+        KvError error,
+        long omitted)
     {
         List<KeyValuePair<string, object?>> fields =
         [
@@ -30,10 +33,10 @@ internal static class SlowRequestLog
         ];
         if (error != KvError.None)
             fields.Add(new("error", KvErrorTable.Text(error)));
-        Warn(log, Apply, "apply request took too long", fields);
+        Warn(log, Apply, "apply request took too long", fields, omitted);
     }
 
-    public static void LogUnary(ILogger log, GrpcCall call, DateTimeOffset start, TimeSpan took)
+    public static void LogUnary(ILogger log, GrpcCall call, DateTimeOffset start, TimeSpan took, long omitted)
     {
         List<KeyValuePair<string, object?>> fields =
         [
@@ -41,7 +44,7 @@ internal static class SlowRequestLog
             new("time spent", took), new("remote", Address(call.Peer)), new("response type", call.Called.Path),
             new("request size", call.ReceivedBytes), new("response size", call.SentBytes),
         ];
-        Warn(log, Unary, "request stats", fields);
+        Warn(log, Unary, "request stats", fields, omitted);
     }
 
     // Strips the "ipv4:" or similar prefix, which Go does not print.
@@ -49,6 +52,10 @@ internal static class SlowRequestLog
 
     [SuppressMessage("Performance", "CA1848", Justification = "A template cannot have fields with such names.")]
     private static void Warn(
-        ILogger log, EventId happened, string message, IReadOnlyList<KeyValuePair<string, object?>> fields) =>
+        ILogger log, EventId happened, string message, List<KeyValuePair<string, object?>> fields, long omitted)
+    {
+        if (omitted > 0)
+            fields.Add(new("omitted-warnings", omitted));
         log.Log(LogLevel.Warning, happened, fields, exception: null, (_, _) => message);
+    }
 }

@@ -114,6 +114,18 @@ public sealed class ApplyObserverTests
         Assert.Contains("\netcd_server_slow_apply_total 2\n", store.Page);
     }
 
+    [Fact]
+    public void A_flood_of_slow_applies_is_sampled_in_the_log_and_fully_counted_in_the_metric()
+    {
+        using var store = new ObservedStore(slow: TimeSpan.FromTicks(-1));
+        for (int put = 0; put < 250; put++)
+            store.Apply(Put("key", "value"));
+
+        Assert.Equal(101, store.Log.Lines.Count);
+        Assert.EndsWith(" omitted-warnings=99", store.Log.Lines[100], default);
+        Assert.Contains("\netcd_server_slow_apply_total 250\n", store.Page);
+    }
+
     private static KvError Compact(ObservedStore store, long revision) =>
         store.Apply(new InternalRaftRequest { Compaction = new CompactionRequest { Revision = revision } });
 

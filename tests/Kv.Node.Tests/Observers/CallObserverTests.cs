@@ -9,6 +9,7 @@ using Kv.Replication;
 using Kv.Server.Leaders;
 using Kv.Server.Metrics;
 using Kv.Server.Observers;
+using Kv.Testing;
 
 namespace Kv.Node.Tests.Observers;
 
@@ -100,6 +101,20 @@ public sealed class CallObserverTests : IDisposable
     }
 
     [Fact]
+    public async Task A_flood_of_slow_calls_is_sampled_in_the_log_and_fully_counted_in_the_metrics()
+    {
+        await using NotesServer server = await StartAsync(slow: TimeSpan.Zero, new ManualTime());
+        using ClientChannel channel = server.Channel();
+        var client = new Notes.NotesClient(channel);
+        for (int call = 0; call < 250; call++)
+            await client.EchoAsync(new Note());
+
+        Assert.Equal(101, _log.Lines.Count);
+        Assert.EndsWith(" omitted-warnings=99", _log.Lines[100], default);
+        Assert.Equal(250, server.Method("Echo").Counts.Handled(StatusCode.OK));
+    }
+
+    [Fact]
     public async Task All_calls_are_timed_by_method_if_asked_to()
     {
         await using NotesServer server = await StartAsync(slow: TimeSpan.FromDays(1));
@@ -114,7 +129,7 @@ public sealed class CallObserverTests : IDisposable
             Page);
     }
 
-    private Task<NotesServer> StartAsync(TimeSpan slow)
+    private Task<NotesServer> StartAsync(TimeSpan slow, TimeProvider? time = null)
     {
         var view = new ReplicaView();
         return NotesServer.StartAsync(new GrpcServerOptions
@@ -125,7 +140,7 @@ public sealed class CallObserverTests : IDisposable
                 new RequireLeaderStreams(view, TimeProvider.System, TimeSpan.FromDays(1)),
                 slow,
                 _metrics.Handling,
-                TimeProvider.System,
+                time ?? TimeProvider.System,
                 _log),
         });
     }

@@ -7,6 +7,7 @@ using Kv.Replication;
 using Kv.Server.Metrics;
 using Kv.Server.Observers;
 using Kv.Store;
+using Kv.Testing;
 using Kv.Testing.Members;
 
 namespace Kv.Node.Tests.Observers;
@@ -29,7 +30,7 @@ internal sealed class ObservedStore : IDisposable
         foreach (AlarmType alarm in alarms)
             _store.Alarms.Activate(MemberId, alarm);
         _applier = new Applier(_store, clusterId: 7, MemberId);
-        _observer = new ApplyObserver(Metrics, _store, slow, Log);
+        _observer = new ApplyObserver(Metrics, _store, slow, Log, new ManualTime());
     }
 
     public NodeMetrics Metrics { get; } = new(() => []);
