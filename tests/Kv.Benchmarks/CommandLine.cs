@@ -78,6 +78,7 @@ public sealed class CommandLine
         root.Add(new TrialCommand().Build());
         root.Add(Frame());
         root.Add(Collector());
+        root.Add(Delay());
         return root;
     }
 
@@ -112,6 +113,21 @@ public sealed class CommandLine
         var command = new Command("collector", "Takes metrics and traces by OTLP, and forgets them.") { address };
         command.SetAction((parsed, cancellationToken) =>
             OtlpSink.RunAsync(IPEndPoint.Parse(parsed.GetValue(address)!), cancellationToken));
+        return command;
+    }
+
+    private static Command Delay()
+    {
+        var address = new Argument<string>("address") { Description = "host:port to listen on." };
+        var target = new Argument<string>("target") { Description = "host:port to forward to." };
+        Option<int> milliseconds = Number("--milliseconds", 5, "The delay in each direction.");
+        var command = new Command("delay", "Forwards TCP connections with a delay.") { address, target, milliseconds };
+        command.SetAction((parsed, stop) =>
+        {
+            var proxy = new DelayProxy(
+                IPEndPoint.Parse(parsed.GetValue(target)!), TimeSpan.FromMilliseconds(parsed.GetValue(milliseconds)));
+            return proxy.RunAsync(IPEndPoint.Parse(parsed.GetValue(address)!), stop);
+        });
         return command;
     }
 
