@@ -54,6 +54,14 @@ public sealed class GrpcServer(GrpcServerOptions options) : IAsyncDisposable
         _methods.AddRaw(path, method);
     }
 
+    /// <summary>Adds a bidirectional stream that works on raw bytes. It replaces any method with the same path.
+    /// </summary>
+    public void AddDuplex(string path, RawDuplexMethod method)
+    {
+        Invariant.Require(_server is null);
+        _methods.AddRaw(path, method);
+    }
+
     /// <summary>Sets the handler for non-gRPC requests. Use this if the handler can only be created after the server.
     /// </summary>
     public void SetPlainHttpHandler(PlainHttpMethod answer)

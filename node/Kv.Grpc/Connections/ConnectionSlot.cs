@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using Grpc.Core;
 using Kv.Memory;
 
 namespace Kv.Grpc;
@@ -27,6 +28,9 @@ internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, So
 
     /// <summary>Set by the first call that needs it.</summary>
     public ClientIdentity? Client { get; set; }
+
+    /// <summary>The names in the client's certificate. Set by the first call that needs them.</summary>
+    public AuthContext? Peer { get; set; }
 
     /// <summary>Whether the connection arrived while its port was full, and has not been promoted since.</summary>
     public bool IsSpare

@@ -25,6 +25,10 @@ internal sealed class CallRunner(Http2Connection connection, CallApplication app
 
     public void Queue(Http2Stream stream) => _begun.Enqueue(stream);
 
+    /// <summary>Whether a new stream is a raw one that no other call is ahead of. Its response is then moments away.
+    /// </summary>
+    public bool WouldAnswerSoon(Http2Stream stream) => !HasCallsToRun && application.IsRawStream(stream.Target!);
+
     /// <summary>Runs calls until none is left. Returns false if the time slice ends before that.</summary>
     /// <param name="until">A value of <see cref="Environment.TickCount64"/>.</param>
     public bool Run(long until)
@@ -62,9 +66,10 @@ internal sealed class CallRunner(Http2Connection connection, CallApplication app
         connection.Wake();
     }
 
-    /// <summary>Starts a write that has arrived alone, on the pool thread that has read it. That takes less time than
-    /// waking another thread. Any other call stays in the queue, because the socket is not read meanwhile.</summary>
-    public void StartLoneWrite()
+    /// <summary>Starts a write or a raw stream that has arrived alone, on the pool thread that has read it. That
+    /// takes less time than waking another thread. Any other call stays in the queue, because the socket is not read
+    /// meanwhile.</summary>
+    public void StartLoneCall()
     {
         if (_begun.Count != 1 || FollowUps.IsRunning || !Thread.CurrentThread.IsThreadPoolThread
             || !_begun.TryDequeue(out Http2Stream? stream))
@@ -73,7 +78,7 @@ internal sealed class CallRunner(Http2Connection connection, CallApplication app
         }
 
         if (stream is not { HostContext: null or { WaitedFor: null }, Target: { } path }
-            || !application.IsRawWrite(path))
+            || !application.MayStartOnReader(path))
         {
             Queue(stream);
             return;
@@ -81,7 +86,7 @@ internal sealed class CallRunner(Http2Connection connection, CallApplication app
 
         using FollowUps.Scope followUps = FollowUps.Collect();
         Run(stream, isOnReader: true);
-        if (connection.HasSignals)
+        if (connection.HasWorkForLoop)
             FollowUps.Add(connection);
     }
 

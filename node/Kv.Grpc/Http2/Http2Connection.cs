@@ -63,6 +63,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
     private volatile bool _mayReadOn;
     private volatile bool _isCheckingStalls;
     private volatile bool _isOver;
+    private volatile bool _isSendPostponed;
     private bool _hasStarted;
 
     public Http2Connection(ConnectionContext connection, CallApplication application, GrpcServerOptions options)
@@ -92,7 +93,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
 
     public CallRunner Calls { get; }
 
-    public bool HasSignals => !_signalled.IsEmpty;
+    public bool HasWorkForLoop => !_signalled.IsEmpty || _isSendPostponed;
 
     public IFeatureCollection Features { get; }
 
@@ -234,7 +235,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
     {
         RunIoLoop(isBorrowed: true);
         if (isReader)
-            Calls.StartLoneWrite();
+            Calls.StartLoneCall();
         if (Calls.HasCallsToRun)
             Wake();
     }
@@ -295,12 +296,16 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
                 Read();
             }
 
+            // Go's client sends a ping after most responses. If a response is moments away, the acknowledgement waits
+            // for it, so that both share one write. The thread that runs the call takes the next turn, which sends.
+            bool mayPostponeSend = !_isSendPostponed;
+            _isSendPostponed = false;
             if (_isInputHere && !Calls.IsBehind)
-                TakeInput();
+                TakeInput(mayPostponeSend);
 
             while (!_isOver && _signalled.TryDequeue(out Http2Stream? stream))
                 _session.Take(stream, stream.TakeSignals());
-            if (!_isOver)
+            if (!_isOver && !_isSendPostponed)
                 Speak();
             if (!_isOver && _isHeldBack && (_mayReadOn || !ShouldPauseReading(more: 0)))
                 Read();
@@ -382,7 +387,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
         }
     }
 
-    private void TakeInput()
+    private void TakeInput(bool mayPostponeSend)
     {
         _isInputHere = false;
         ReadResult read = _reading.GetResult();
@@ -391,6 +396,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
         bool isAll = taken == read.Buffer.Length;
         _connection.Transport.Input.AdvanceTo(read.Buffer.GetPosition(Math.Max(taken, 0)));
         bool isEnough = ShouldPauseReading(more: _session.Begun.Count);
+        _isSendPostponed = mayPostponeSend && _session.Begun is [var only] && Calls.WouldAnswerSoon(only);
         foreach (Http2Stream stream in _session.Begun)
         {
             stream.ExposeToApplication();

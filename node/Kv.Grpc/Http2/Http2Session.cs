@@ -12,14 +12,14 @@ internal sealed unsafe class Http2Session : IDisposable
     private const int HeaderCountMax = 100;
     private const int FieldOverheadBytes = 32; // RFC 9113, 6.5.2: added to the size of each header
     private const int SmallHeadersBytes = 1024; // the connection's streams share the strings of ordinary headers
-    private const int IdleStreamsMax = 2 * Backpressure.CallsFree;
 
     // The budget learns of new streams only after a step, so a step must not open many.
     private const int ReceivedStepBytes = 4096;
 
-    // A busy client may reset this many streams when its deadlines expire. That is harmless, because CallBudget bounds
-    // the work that they started. nghttp2's default is 33 per second.
-    private const ulong ResetsPerSecondMax = 20_000;
+    // etcd's Go client resets the stream of every KeepAliveOnce, and a busy client resets calls when their deadlines
+    // expire. So the limit must be above the rate at which one connection is served. Resets are harmless, because
+    // CallBudget bounds the work that the streams started. nghttp2's default is 33 per second.
+    private const ulong ResetsPerSecondMax = 200_000;
 
     private static readonly nint Options = MakeOptions();
 
@@ -29,7 +29,7 @@ internal sealed unsafe class Http2Session : IDisposable
     private readonly FieldBlock _headers = new();
     private readonly FieldBlock _trailers = new();
     private readonly List<Http2Stream?> _streams = [];
-    private readonly Stack<Http2Stream> _idle = new();
+    private readonly IdleStreams _idle;
     private readonly Stack<int> _freeSlots = new();
     private readonly List<int> _unread = [];
     private readonly FrameOutput _output = new();
@@ -52,6 +52,7 @@ internal sealed unsafe class Http2Session : IDisposable
     {
         _connection = connection;
         _memory = memory;
+        _idle = new IdleStreams(memory);
         _stalls = new StallCheck(connection.Slot);
         _self = GCHandle.Alloc(this);
         Nghttp2.Check(Nghttp2.NewServer(out _session, SessionCallbacks.Table, GCHandle.ToIntPtr(_self), Options));
@@ -147,9 +148,14 @@ internal sealed unsafe class Http2Session : IDisposable
         stream.HasEnded |= ends;
         if (stream.Slot >= _streams.Count || !ReferenceEquals(_streams[stream.Slot], stream))
         {
+            // The stream has been closed in the meantime.
             if (ends)
+            {
                 _memory.Release(stream);
-            return; // the stream has been closed in the meantime
+                _idle.KeepIfReusable(stream);
+            }
+
+            return;
         }
 
         if ((signals & StreamSignals.Resets) != 0)
@@ -209,7 +215,7 @@ internal sealed unsafe class Http2Session : IDisposable
         var closer = new StreamCloser(open, () => _memory.Free(others));
         IsAbandoned = closer.IsPaced;
         _streams.Clear();
-        _idle.Clear();
+        _idle.Close();
         closer.Execute();
     }
 
@@ -226,7 +232,7 @@ internal sealed unsafe class Http2Session : IDisposable
         _areHeadersRead = isRequest; // request trailers are ignored
         if (!isRequest)
             return;
-        if (_idle.Count == 0 && _connection.Slot.IsCrowded)
+        if (_idle.IsEmpty && _connection.Slot.IsCrowded)
         {
             _areHeadersRead = false;
             _connection.Slot.Memory.Streams.Part.OnRefused();
@@ -379,37 +385,26 @@ internal sealed unsafe class Http2Session : IDisposable
 
     private Http2Stream Rent(int id)
     {
-        if (!_idle.TryPop(out Http2Stream? stream))
+        if (!_freeSlots.TryPop(out int slot))
         {
-            if (!_freeSlots.TryPop(out int slot))
-            {
-                slot = _streams.Count;
-                _streams.Add(null);
-            }
-
-            stream = new Http2Stream(_connection, slot);
-            _memory.HeldBytes += SessionMemory.StreamBytes;
+            slot = _streams.Count;
+            _streams.Add(null);
         }
 
-        _memory.SetIdleStreams(_idle.Count);
-        stream.Begin(id);
-        _streams[stream.Slot] = stream;
+        Http2Stream stream = _idle.Take() ?? new Http2Stream(_connection);
+        _memory.HeldBytes += SessionMemory.StreamBytes;
+        stream.Begin(id, slot);
+        _streams[slot] = stream;
         return stream;
     }
 
     private void Return(Http2Stream stream)
     {
         _streams[stream.Slot] = null;
-        if (_idle.Count < IdleStreamsMax && stream.HasEnded && stream.TryReuse())
-        {
-            _idle.Push(stream);
-            _memory.SetIdleStreams(_idle.Count);
-        }
-        else
-        {
-            _freeSlots.Push(stream.Slot);
-            _memory.HeldBytes -= SessionMemory.StreamBytes;
-        }
+        _freeSlots.Push(stream.Slot);
+        _memory.HeldBytes -= SessionMemory.StreamBytes;
+        if (stream.HasEnded)
+            _idle.KeepIfReusable(stream);
     }
 
     private void Begin(Http2Stream stream)

@@ -35,8 +35,13 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
     IHttpResponseBodyFeature, IHttpResponseTrailersFeature, IHttpRequestLifetimeFeature, IHttpResetFeature,
     IResumableStream
 {
+    // The writer's continuation only raises a signal, so it needs no thread of its own.
     private static readonly PipeOptions RequestOptions = new(
-        BlockPool.Instance, pauseWriterThreshold: 1, resumeWriterThreshold: 1, useSynchronizationContext: false);
+        BlockPool.Instance,
+        writerScheduler: PipeScheduler.Inline,
+        pauseWriterThreshold: 1,
+        resumeWriterThreshold: 1,
+        useSynchronizationContext: false);
 
     private static readonly PipeOptions ResponseOptions = new(
         BlockPool.Instance, pauseWriterThreshold: 0, useSynchronizationContext: false);
@@ -54,14 +59,14 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
     private bool _isSeen;
     private bool _isShowing;
     private GrpcCall? _call;
+    private GrpcCall? _reusableCall;
     private int _callBytes;
     private Task _answering = Task.CompletedTask;
 
-    public Http2Stream(Http2Connection connection, int slot)
+    public Http2Stream(Http2Connection connection)
         : base(connection.Features)
     {
         Connection = connection;
-        Slot = slot;
         _request = new RequestBody(RequestOptions);
         Response = new ResponseBody(this, ResponseOptions);
         _requestFeature = new HttpRequestFeature { Protocol = HttpProtocol.Http2, Headers = RequestHeaders };
@@ -140,7 +145,7 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
 
     // The members below are used only by the connection's I/O loop.
 
-    public int Slot { get; }
+    public int Slot { get; private set; }
 
     public int Id { get; private set; }
 
@@ -203,9 +208,10 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
     /// <summary>Whether the client may stop reading without keeping pages of the database from being reused.</summary>
     public bool MayPause => !HasEnded && HostContext is null && Response.Pulled is not { IsPinning: true };
 
-    public void Begin(int id)
+    public void Begin(int id, int slot)
     {
         Id = id;
+        Slot = slot;
         (StalledChecks, PausedChecks, IsTimedOut, TurnBytes) = (0, 0, false, 0);
         _requestFeature.Method = null!;
         _requestFeature.Scheme = "http";
@@ -315,8 +321,15 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
     /// <summary>Resets the stream for another request. Returns false if it may still be in use.</summary>
     public bool TryReuse()
     {
-        if (HostContext is null || _isShowing || _isGone || Volatile.Read(ref _signals) != 0
-            || _aborted?.TryReset() == false)
+        if (_isShowing || Volatile.Read(ref _signals) != 0)
+            return false;
+
+        if (_reusableCall is { } call)
+        {
+            // The token may have fired, so the next call gets a new one.
+            (HostContext, _reusableCall, _aborted, _isGone) = (call, null, null, false);
+        }
+        else if (HostContext is null || _isGone || _aborted?.TryReset() == false)
         {
             return false;
         }
@@ -356,6 +369,8 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
         _answering = answering;
         answering.GetAwaiter().UnsafeOnCompleted(_onAnswered);
     }
+
+    public void AllowReuse(GrpcCall call) => _reusableCall = call;
 
     /// <summary>Completes the request reader and the response writer.</summary>
     public void EndResponse()

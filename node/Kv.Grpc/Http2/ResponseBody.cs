@@ -99,8 +99,13 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
     /// <summary>Prepares for another response. The reader and the writer must both have completed.</summary>
     public void Reset()
     {
-        if (_isPiped)
+        // An aborted stream has completed the pipe's reader, even if the application never wrote to the pipe.
+        if (_isPiped || (_done & ReaderEnd) != 0)
+        {
+            _pipe.Writer.Complete();
             _pipe.Reset();
+        }
+
         HasBegun = false;
         _isPiped = false;
         _written = 0;

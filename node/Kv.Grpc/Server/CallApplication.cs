@@ -32,8 +32,12 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
         return call;
     }
 
-    /// <summary>Whether a method's handler only checks a write and proposes it.</summary>
-    public bool IsRawWrite(string path) => methods.Find(path) is RawUnaryEntry { Method.HasBackpressure: true };
+    /// <summary>Whether a method's handler may start on the thread that reads the connection. That holds for a handler
+    /// that only checks a write and proposes it, and for a raw stream.</summary>
+    public bool MayStartOnReader(string path) =>
+        methods.Find(path) is RawUnaryEntry { Method.HasBackpressure: true } or RawDuplexEntry;
+
+    public bool IsRawStream(string path) => methods.Find(path) is RawDuplexEntry;
 
     public Task ProcessRequestAsync(GrpcCall context)
     {

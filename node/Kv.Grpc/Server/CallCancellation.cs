@@ -20,6 +20,9 @@ internal sealed class CallCancellation(TimeProvider time)
 
     public bool HasDeadline => _dueTimestamp != 0;
 
+    /// <summary>Whether the server can cancel the call: by its deadline, or by <see cref="Cancel"/>.</summary>
+    public bool CanServerCancel => HasDeadline || _hasSource;
+
     public bool IsDeadlineOver => HasDeadline && time.GetTimestamp() >= _dueTimestamp;
 
     /// <summary>The deadline as UTC time, for passing to other calls. The maximum value if there is no deadline.

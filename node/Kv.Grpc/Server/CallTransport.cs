@@ -10,13 +10,15 @@ internal sealed class CallTransport
 {
     private static readonly MemoryAccount Unlimited = new(new MemoryBudget());
 
-    private AuthContext? _peer;
+    private AuthContext? _localPeer;
 
     public IFeatureCollection? Features { get; private set; }
 
-    /// <summary>The identity in the client's certificate. It can be cached because a stream object stays with its
-    /// connection.</summary>
-    public AuthContext Peer => _peer ??= CallPeer.Authenticated(Features!);
+    /// <summary>The identity in the client's certificate. The connection keeps it, because decoding the certificate
+    /// would be a large part of a short call.</summary>
+    public AuthContext Peer => Slot is { } slot
+        ? slot.Peer ??= CallPeer.Authenticated(Features!)
+        : _localPeer ??= CallPeer.Authenticated(Features!);
 
     /// <summary>The counters of the call's connection; null for an in-process call.</summary>
     public ConnectionLoad? Load { get; private set; }
@@ -52,7 +54,7 @@ internal sealed class CallTransport
             return;
 
         Features = features;
-        _peer = null;
+        _localPeer = null;
         Load = features.Get<ConnectionLoad>();
         Slot = features.Get<ConnectionSlot>();
         Request = features.GetRequiredFeature<IHttpRequestFeature>();

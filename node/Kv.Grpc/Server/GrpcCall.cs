@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Diagnostics;
 using System.IO.Pipelines;
 using Grpc.Core;
@@ -8,8 +9,8 @@ using Microsoft.Extensions.Primitives;
 
 namespace Kv.Grpc;
 
-/// <summary>The server side of one call. Unary calls reuse these objects, so a handler must not use one after its call
-/// has ended.</summary>
+/// <summary>The server side of one call. Unary calls and raw streams reuse these objects, so a handler must not use one
+/// after its call has ended.</summary>
 public sealed class GrpcCall : ServerCallContext
 {
     private static readonly StringValues ContentType = "application/grpc";
@@ -76,8 +77,8 @@ public sealed class GrpcCall : ServerCallContext
     /// <summary>The object that a parked call waited for. Set when the handler runs again after the wait.</summary>
     public object? WaitedFor { get; internal set; }
 
-    /// <summary>Whether the handler of a write was started on the thread that reads its connection. It must leave that
-    /// thread before it does anything slow.</summary>
+    /// <summary>Whether the handler of a write or of a raw stream was started on the thread that reads its connection.
+    /// It must leave that thread before it does anything slow.</summary>
     public bool IsOnReader { get; internal set; }
 
     public ClientIdentity Client => Transport.Client;
@@ -121,6 +122,11 @@ public sealed class GrpcCall : ServerCallContext
 
     /// <summary>The memory of the last response that the handler got from an in-process call.</summary>
     internal Reservation Copies => _copies ??= new Reservation(Account.Copies, Account.Budget);
+
+    /// <summary>The token for waiting on the client. An HTTP/2 stream ends such waits itself when it is reset, so the
+    /// token is needed only if the server can cancel the call too. A token that fires costs a thread switch.</summary>
+    internal CancellationToken TokenForTransportWaits =>
+        Transport.Features is IResumableStream && !_cancellation.CanServerCancel ? default : CancellationToken;
 
     protected override string MethodCore => Transport.Request.Path;
 
@@ -281,6 +287,17 @@ public sealed class GrpcCall : ServerCallContext
         return _resume ??= Resume;
     }
 
+    /// <summary>Reads the next request of a <see cref="RawDuplexMethod"/>. Returns null when the client has ended or
+    /// cancelled the stream. The bytes are valid until <see cref="ReleaseRequest"/>.</summary>
+    public ValueTask<ReadOnlySequence<byte>?> ReadNextAsync() => Requests.ReadNextAsync(CancellationToken.None);
+
+    /// <summary>Counts the request that <see cref="ReadNextAsync"/> has returned, and frees its buffer.</summary>
+    public void ReleaseRequest()
+    {
+        CountReceived(Requests.Message.Length);
+        Requests.Release();
+    }
+
     /// <summary>Starts a response of a streaming method, bypassing Grpc.AspNetCore. Write exactly this many bytes, then
     /// await <see cref="SendAsync"/>.</summary>
     public MessageWriter BeginMessage(long bytes)
@@ -293,7 +310,7 @@ public sealed class GrpcCall : ServerCallContext
     public ValueTask<FlushResult> SendAsync()
     {
         FinishReply();
-        return FlushAsync(CancellationToken);
+        return FlushAsync(TokenForTransportWaits);
     }
 
     internal async ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken)

@@ -12,6 +12,10 @@ internal interface IResumableStream
     /// </summary>
     void CancelReadOnReset();
 
+    /// <summary>Says that nothing will use a streaming call after its handler has ended. The connection may then reuse
+    /// the stream and the call, even if the client has reset the stream.</summary>
+    void AllowReuse(GrpcCall call);
+
     /// <summary>Queues the call. It runs after <see cref="WakeConnection"/> at the latest.</summary>
     void Queue();
 

@@ -12,7 +12,7 @@ namespace Kv.Grpc;
 internal sealed class MethodBinder(Action<string, Exception>? faulted) : ServiceBinderBase
 {
     private readonly OrderedDictionary<string, GrpcMethod> _methods = [];
-    private readonly Dictionary<string, RawUnaryMethod> _raw = [];
+    private readonly Dictionary<string, MethodEntry> _raw = [];
     private readonly ServerServiceDefinition.Builder _typed = ServerServiceDefinition.CreateBuilder();
 
     public IReadOnlyList<GrpcMethod> Methods => _methods.Values;
@@ -22,9 +22,8 @@ internal sealed class MethodBinder(Action<string, Exception>? faulted) : Service
 
     /// <param name="application">Runs a request through ASP.NET Core.</param>
     public MethodTable BuildTable(Func<IFeatureCollection, Task> application) =>
-        new(Methods.Select<GrpcMethod, MethodEntry>(method => _raw.TryGetValue(method.Path, out RawUnaryMethod? raw)
-            ? new RawUnaryEntry(method, raw, faulted)
-            : new TypedEntry(method, application, faulted)));
+        new(Methods.Select(
+            method => _raw.GetValueOrDefault(method.Path) ?? new TypedEntry(method, application, faulted)));
 
     public override void AddMethod<TRequest, TResponse>(
         Method<TRequest, TResponse> method,
@@ -51,14 +50,22 @@ internal sealed class MethodBinder(Action<string, Exception>? faulted) : Service
             (requests, responses, context) => handler!(new Reader<TRequest>(requests), responses, CallOf(context))));
 
     /// <summary>Adds a raw handler, which replaces a service's handler for the same path.</summary>
-    public void AddRaw(string path, RawUnaryMethod answer)
+    public void AddRaw(string path, RawUnaryMethod answer) =>
+        _raw[path] = new RawUnaryEntry(RegisterRaw(path, MethodType.Unary), answer, faulted);
+
+    /// <inheritdoc cref="AddRaw(string, RawUnaryMethod)"/>
+    public void AddRaw(string path, RawDuplexMethod serve) =>
+        _raw[path] = new RawDuplexEntry(RegisterRaw(path, MethodType.DuplexStreaming), serve, faulted);
+
+    private GrpcMethod RegisterRaw(string path, MethodType type)
     {
         int slash = path.LastIndexOf('/');
         if (slash <= 1 || path[0] != '/')
             throw new ArgumentException($"'{path}' is not of the form /package.Service/Method.", nameof(path));
 
-        _methods[path] = new GrpcMethod(MethodType.Unary, path[1..slash], path[(slash + 1)..]);
-        _raw[path] = answer;
+        var method = new GrpcMethod(type, path[1..slash], path[(slash + 1)..]);
+        _methods[path] = method;
+        return method;
     }
 
     private static GrpcCall CallOf(ServerCallContext context) =>

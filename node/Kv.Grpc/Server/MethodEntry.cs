@@ -8,7 +8,7 @@ internal abstract class MethodEntry(GrpcMethod method, Action<string, Exception>
     public GrpcMethod Method => method;
 
     /// <summary>Whether the method streams. A streaming call may still be in use after its handler returns, so its
-    /// objects are not reused.</summary>
+    /// objects are not reused, except by <see cref="RawDuplexEntry"/>.</summary>
     public bool IsStreaming => method.Type != MethodType.Unary;
 
     /// <summary>Handles a call. Returns <see cref="GrpcCall.Waiting"/> if the call was parked in

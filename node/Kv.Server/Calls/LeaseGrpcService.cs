@@ -30,6 +30,7 @@ internal sealed class LeaseGrpcService(
     public void AddTo(GrpcServer server)
     {
         server.AddUnary("/etcdserverpb.Lease/LeaseTimeToLive", TimeToLiveAsync);
+        server.AddDuplex("/etcdserverpb.Lease/LeaseKeepAlive", KeepAliveAsync);
         server.Add(Lease.BindService(this));
     }
 
@@ -61,27 +62,6 @@ internal sealed class LeaseGrpcService(
         await authorizer.RequireWritableAsync();
         (_, long revision) = await log.ProposeAsync(new InternalRaftRequest { LeaseRevoke = request }, caller);
         return new LeaseRevokeResponse { Header = headers.At(revision) };
-    }
-
-    public override async Task LeaseKeepAlive(
-        IAsyncStreamReader<LeaseKeepAliveRequest> requestStream,
-        IServerStreamWriter<LeaseKeepAliveResponse> responseStream,
-        ServerCallContext context)
-    {
-        var call = (GrpcCall)context;
-        CallLogin login = authorizer.LoginOf(context);
-        using CancellationTokenRegistration ending = call.EndRequestsOn(call.CancellationToken);
-        while (await requestStream.MoveNext(CancellationToken.None))
-        {
-            long id = requestStream.Current.ID;
-            await authorizer.RequireRenewalAsync(context, login, id);
-            var response = new LeaseKeepAliveResponse { Header = headers.Now(), ID = id };
-            response.TTL = await ttlHandler.RenewAsync(id, context);
-            await responseStream.WriteAsync(response, context.CancellationToken);
-        }
-
-        if (call.AreRequestsCancelled)
-            call.Status = call.CancelledStatus;
     }
 
     public override async Task<LeaseLeasesResponse> LeaseLeases(LeaseLeasesRequest request, ServerCallContext context)
@@ -116,6 +96,43 @@ internal sealed class LeaseGrpcService(
         var response = new LeaseLeasesResponse { Header = headers.Now() };
         response.Leases.AddRange(ids.Select(id => new LeaseStatus { ID = id }));
         return response;
+    }
+
+    // This handler is a raw one because some clients open a stream for each renewal.
+    private async Task KeepAliveAsync(GrpcCall call)
+    {
+        // Checking a user's rights reads all keys of the lease, which can take long.
+        if (call.IsOnReader && !authorizer.IsAuthDisabled)
+            await Task.Yield();
+
+        CallLogin login = authorizer.LoginOf(call);
+        while (await call.ReadNextAsync() is { } message)
+        {
+            long id = TakeRenewal(call, message).ID;
+            await authorizer.RequireRenewalAsync(call, login, id);
+            var response = new LeaseKeepAliveResponse { Header = headers.Now(), ID = id };
+            response.TTL = await ttlHandler.RenewAsync(id, call);
+            response.WriteTo(call.BeginMessage(response.CalculateSize()));
+            await call.SendAsync();
+        }
+    }
+
+    private static LeaseKeepAliveRequest TakeRenewal(GrpcCall call, ReadOnlySequence<byte> message)
+    {
+        try
+        {
+            ReadOnlySpan<byte> bytes = message.IsSingleSegment ? message.FirstSpan : message.ToArray();
+            return LeaseKeepAliveRequest.Parser.ParseUntrusted(bytes);
+        }
+        catch (InvalidProtocolBufferException fault)
+        {
+            throw new RpcException(
+                new(StatusCode.Internal, $"grpc: failed to unmarshal the received message: {fault.Message}"));
+        }
+        finally
+        {
+            call.ReleaseRequest();
+        }
     }
 
     // Only the TTL comes from the leader. After a linearizable read, every member has the same keys.
