@@ -42,7 +42,7 @@ internal sealed class Simulation : IDisposable
     private Simulation(int seed)
     {
         _world = new SimulatedWorld(seed);
-        _plan = SimulationPlan.Draw(_world.Random).WithHungDisks(seed);
+        _plan = SimulationPlan.Draw(_world.Random).WithDeafMinority(seed).WithHungDisks(seed);
         HostOptions hosts = _plan.Hosts with
         {
             RefusesWhenEnded = seed % RefusingEvery == RefusingEvery - 1,

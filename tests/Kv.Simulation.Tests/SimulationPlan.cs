@@ -76,6 +76,19 @@ internal sealed record SimulationPlan
         };
     }
 
+    /// <summary>Turns one seed in 23 into a trial of reads at a follower whose leader has been replaced without knowing
+    /// it. The choice draws no random number, so the runs of the other seeds do not depend on it.</summary>
+    public SimulationPlan WithDeafMinority(int seed) => seed % 23 != 5 ? this : this with
+    {
+        Founders = 5,
+        Clients = 6,
+        Keys = 2,
+        FaultKinds = [FaultKind.DeafMinority],
+        FaultPause = TimeSpan.FromSeconds(3),
+        ChangesMembers = false,
+        ChangesTwoAtOnce = false,
+    };
+
     /// <summary>Adds hung disks to two seeds in thirteen: one has them as its only fault, and one among its others.
     /// The choice draws no random number, so the runs of the other seeds do not depend on it.</summary>
     public SimulationPlan WithHungDisks(int seed) => (seed % 13) switch

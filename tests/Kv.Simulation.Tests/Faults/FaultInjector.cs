@@ -99,6 +99,9 @@ internal sealed class FaultInjector
             case FaultKind.DeafLeader:
                 MakeDeaf(hosts.FirstOrDefault(IsLeading) ?? host);
                 break;
+            case FaultKind.DeafMinority:
+                MakeDeaf(hosts.FirstOrDefault(IsLeading) ?? host, host);
+                break;
             case FaultKind.BriefLeaders:
                 _unrestEnd = _world.Now + _world.Between(OfficeMost, 3 * LongMost);
                 DisturbLeader();
@@ -169,12 +172,12 @@ internal sealed class FaultInjector
         Part([leader, .. others.Take((others.Length / 2) - 1)]);
     }
 
-    private void MakeDeaf(Host leader)
+    private void MakeDeaf(Host leader, params Host[] companions)
     {
         double rate = 0.2 + (0.6 * _world.Random.NextDouble());
         leader.Clock.Rate = rate;
         Later(() => leader.Clock.Rate = 1);
-        Part([leader]);
+        Part([leader, .. companions.Where(companion => companion != leader)]);
     }
 
     // Also disturb the current leader, or there might be no election for a long time.

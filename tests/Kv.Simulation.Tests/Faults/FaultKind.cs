@@ -64,4 +64,8 @@ internal enum FaultKind
 
     /// <summary>The WAL, the page file or both complete no sync for a while, often on the leader.</summary>
     HungDisk,
+
+    /// <summary>The leader and one follower are partitioned from their peers but not from clients. The leader's clock
+    /// runs slow, so it still answers that follower after the others have elected a successor.</summary>
+    DeafMinority,
 }
