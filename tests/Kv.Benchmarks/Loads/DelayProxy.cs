@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Sockets;
 
@@ -67,6 +68,7 @@ internal sealed class DelayProxy(IPEndPoint target, TimeSpan delay)
     }
 
     /// <summary>Copies one direction of a connection until the sender closes it.</summary>
+    [SuppressMessage("ApiDesign", "RS0030", Justification = "The delay is the purpose, so there is no event to await.")]
     private void Copy(Socket from, Socket to)
     {
         using var pieces = new BlockingCollection<Piece>(PiecesMax);
