@@ -92,8 +92,8 @@ run_range_1x1() { measure_ranges 4000 1 1; }
 run_range_1x200() { measure_ranges 40000 1 200; }
 run_range_100x1000() { measure_ranges 40000 100 1000; }
 
-run_txn_mixed_1x100() { measure_requests 20000 1 100 txn-mixed key --key-space-size 100000 --val-size 256; }
-run_txn_mixed_100x100() { measure_requests 15000 100 100 txn-mixed key --key-space-size 100000 --val-size 256; }
+run_txn_mixed_1x100() { measure_requests 10000 1 100 txn-mixed key --key-space-size 100000 --val-size 256; }
+run_txn_mixed_100x100() { measure_requests 10000 100 100 txn-mixed key --key-space-size 100000 --val-size 256; }
 
 # Each put goes to 1,000 watchers on 100 streams. The latency that the program reports is that of its own loop, so this
 # notes no p99. The last of its two reports is about the events.
