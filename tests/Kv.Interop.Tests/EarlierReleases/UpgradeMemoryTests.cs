@@ -15,6 +15,7 @@ public sealed class UpgradeMemoryTests : IDisposable
     private const string Release = "e0686520";
     private const long HeapBytes = 128 << 20;
     private const int BatchKeys = 1000;
+    private const int HistoryKeys = 1400;
 
     private readonly TempDirectory _folder = new();
     private readonly NodeSettings _settings;
@@ -34,9 +35,10 @@ public sealed class UpgradeMemoryTests : IDisposable
         DeletedKeys,
     }
 
+    /// <summary>Each number of batches fills about two thirds of the earlier release's heap.</summary>
     [Theory]
     [InlineData(Rows.LiveKeys, 1300)]
-    [InlineData(Rows.History, 2500)]
+    [InlineData(Rows.History, 3300)]
     [InlineData(Rows.DeletedKeys, 2600)]
     public async Task A_store_that_took_writes_still_takes_them(Rows rows, int batches)
     {
@@ -78,12 +80,8 @@ public sealed class UpgradeMemoryTests : IDisposable
 
     private static TxnRequest CreateBatch(Rows rows, int batch)
     {
-        int firstKey = rows switch
-        {
-            Rows.LiveKeys => batch * BatchKeys,
-            Rows.History => 0,
-            _ => batch / 2 * BatchKeys,
-        };
+        // Every second batch deletes the keys that the batch before it has created.
+        int firstKey = (rows == Rows.DeletedKeys ? batch / 2 : batch) * BatchKeys;
         if (rows == Rows.DeletedKeys && batch % 2 == 1)
         {
             var deletion = new DeleteRangeRequest { Key = KeyOf(firstKey), RangeEnd = KeyOf(firstKey + BatchKeys) };
@@ -91,7 +89,7 @@ public sealed class UpgradeMemoryTests : IDisposable
         }
 
         IEnumerable<PutRequest> puts = Enumerable.Range(firstKey, BatchKeys)
-            .Select(number => new PutRequest { Key = KeyOf(number) });
+            .Select(number => new PutRequest { Key = KeyOf(rows == Rows.History ? number % HistoryKeys : number) });
         return new TxnRequest { Success = { puts.Select(put => new RequestOp { RequestPut = put }) } };
     }
 
