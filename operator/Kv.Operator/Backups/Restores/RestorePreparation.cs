@@ -99,7 +99,7 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
                 await client.DeleteAsync(log, cancellationToken);
             if (claim.DeletionTimestamp() is null)
             {
-                V1DeleteOptions unchanged = ClusterExecutor.Exactly(claim.Uid(), claim.ResourceVersion());
+                V1DeleteOptions unchanged = ExactDeletion.Of(claim.Uid(), claim.ResourceVersion());
                 await client.DeleteAsync<V1PersistentVolumeClaim>(
                     claim.Name(), @namespace, unchanged, cancellationToken);
             }

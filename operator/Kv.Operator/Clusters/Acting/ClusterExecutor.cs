@@ -1,7 +1,6 @@
 using System.Globalization;
 using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Clusters.Configuration;
@@ -18,8 +17,9 @@ using Kv.Operator.Resources.ToolPods;
 
 namespace Kv.Operator.Clusters.Acting;
 
-/// <summary>Carries out the plan's actions. An action may be repeated after an operator crash, so "already exists" and
-/// "not found" count as success. Preconditions ensure that only the observed objects are modified.</summary>
+/// <summary>Makes the requests that carry out the plan's actions. An action may be repeated after a crash of the
+/// operator, so "already exists" and "not found" count as success. Preconditions on the UID and the resource version
+/// make sure that only the objects which the pass has observed are changed.</summary>
 public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient calls)
 {
     private readonly DefaultMemory _memory = new(client);
@@ -35,26 +35,27 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         Observation observation,
         ReconcileState state,
         ClusterAction action,
-        CancellationToken cancellationToken) => action switch
+        CancellationToken cancellationToken)
+    {
+        return action switch
         {
             ClusterAction.AddFinalizer => SetFinalizerAsync(layout, isWanted: true, cancellationToken),
             ClusterAction.RemoveFinalizer => SetFinalizerAsync(layout, isWanted: false, cancellationToken),
             ClusterAction.CreateVolume create => CreateVolumeAsync(layout, observation, create, cancellationToken),
-            ClusterAction.MarkVolume mark => ChangeVolumeAsync(
-                layout, mark.Member, mark.Uid, claim => MarkVolume(layout, claim, mark.ClusterId), cancellationToken),
-            ClusterAction.GrowVolume grow => ChangeVolumeAsync(
-                layout, grow.Member, grow.Uid, claim => Grow(layout, claim), cancellationToken),
-            ClusterAction.RetainVolume retain => ChangeVolumeAsync(
-                layout, retain.Member, retain.Uid, claim => Retain(layout, observation.Observed.Record, claim),
-                cancellationToken),
-            ClusterAction.ResumeVolume resume => ChangeVolumeAsync(
-                layout, resume.Member, resume.Uid, claim => Resume(layout, claim), cancellationToken),
-            ClusterAction.FenceVolume fence => ChangeVolumeAsync(
-                layout, fence.Member, fence.Uid, claim => Fence(layout, claim, fence), cancellationToken),
-            ClusterAction.UseVolume use => ChangeVolumeAsync(
-                layout, use.Member, use.Uid, claim => Use(layout, claim, use.ClusterId), cancellationToken),
-            ClusterAction.TakeCopy take => ChangeVolumeAsync(
-                layout, take.Member, take.Uid, claim => TakeCopy(layout, claim, take), cancellationToken),
+            ClusterAction.MarkVolume mark => ChangeAsync(
+                mark.Member, mark.Uid, claim => ClaimChanges.Mark(layout, claim, mark.ClusterId)),
+            ClusterAction.GrowVolume grow => ChangeAsync(
+                grow.Member, grow.Uid, claim => ClaimChanges.Grow(layout, claim)),
+            ClusterAction.RetainVolume retain => ChangeAsync(
+                retain.Member, retain.Uid, claim => ClaimChanges.Retain(layout, observation.Observed.Record, claim)),
+            ClusterAction.ResumeVolume resume => ChangeAsync(
+                resume.Member, resume.Uid, claim => ClaimChanges.Resume(layout, claim)),
+            ClusterAction.FenceVolume fence => ChangeAsync(
+                fence.Member, fence.Uid, claim => ClaimChanges.Fence(layout, claim, fence)),
+            ClusterAction.UseVolume use => ChangeAsync(
+                use.Member, use.Uid, claim => ClaimChanges.Use(layout, claim, use.ClusterId)),
+            ClusterAction.TakeCopy take => ChangeAsync(
+                take.Member, take.Uid, claim => ClaimChanges.TakeCopy(layout, claim, take)),
             ClusterAction.InspectVolume inspect =>
                 InspectAsync(NextFor(inspect.Member, layout, state), observation, inspect, cancellationToken),
             ClusterAction.AdoptPod adopt => AdoptAsync(layout, adopt, cancellationToken),
@@ -67,10 +68,10 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
                 CreatePodAsync(NextFor(create.Member, layout, state), observation, create, cancellationToken),
             ClusterAction.TakeSnapshot take => CreateAsync(UpgradeSnapshots.Build(layout, take), cancellationToken),
             ClusterAction.DropSnapshot drop => client.DeleteAsync<V1KvSnapshot>(
-                drop.Name, layout.Namespace, Exactly(drop.Uid, drop.Version), cancellationToken),
+                drop.Name, layout.Namespace, ExactDeletion.Of(drop.Uid, drop.Version), cancellationToken),
             ClusterAction.OpenToClients open => OpenAsync(layout, open, cancellationToken),
             ClusterAction.DeletePod delete => client.DeleteAsync<V1Pod>(
-                delete.Member, layout.Namespace, Exactly(delete.Uid, delete.Version), cancellationToken),
+                delete.Member, layout.Namespace, ExactDeletion.Of(delete.Uid, delete.Version), cancellationToken),
             ClusterAction.RestartPod restart => RestartAsync(
                 restart.RollsTo.Length > 0 ? layout : NextFor(restart.Member, layout, state),
                 observation,
@@ -78,6 +79,10 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
                 cancellationToken),
             _ => AskClusterAsync(layout, observation, state, action, cancellationToken),
         };
+
+        Task ChangeAsync(string member, string uid, Action<V1PersistentVolumeClaim> change) =>
+            ChangeVolumeAsync(layout, member, uid, change, cancellationToken);
+    }
 
     /// <summary>Whether the API server would accept a member's pod with the settings of the spec.</summary>
     public async Task<bool> AdmitsSpecAsync(
@@ -95,7 +100,8 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         }
     }
 
-    /// <summary>The layout that builds the member's next pod.</summary>
+    /// <summary>Returns the layout from which a member's next pod is built. That layout has earlier settings if the
+    /// rollout has not reached the member yet, or has failed.</summary>
     private static ClusterLayout NextFor(string member, ClusterLayout layout, ReconcileState state) =>
         layout.WithTemplate(state.View!.Rollout.NextFor(member)?.Settings) ?? layout;
 
@@ -125,7 +131,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
             ClusterAction.Disarm disarm =>
                 calls.DisarmAsync(
                     PreferredEndpoint(), new ObservedAlarm(disarm.MemberId, disarm.Kind), cancellationToken),
-            _ => Task.CompletedTask, // the action only updates the record
+            _ => Task.CompletedTask, // The remaining actions only change the record in the status.
         };
     }
 
@@ -180,7 +186,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
     {
         string name = ClusterLayout.VolumeNameOf(delete.Member);
         await client.DeleteAsync<V1PersistentVolumeClaim>(
-            name, layout.Namespace, Exactly(delete.Uid, delete.Version), cancellationToken);
+            name, layout.Namespace, ExactDeletion.Of(delete.Uid, delete.Version), cancellationToken);
         await _logs.DeleteAsync(layout, delete.Member, cancellationToken);
     }
 
@@ -194,24 +200,10 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         bool isServing = isReady && create.Start != PodStart.Survive;
         V1Pod pod = MemberPod.Build(layout, create.Member, create.Start, create.InitialCluster, isServing);
         await _placer.PlaceAsync(pod, layout, observation, create.Avoids, cancellationToken);
-        ObservedVolume? copy =
-            observation.Observed.Volumes.FirstOrDefault(
-                volume => volume.Member == create.Member && volume.IsChosenCopy);
-        RecoveryRecord? recovery = observation.Observed.Record.Recovery;
-        if (create.Start == PodStart.FormCluster && copy is not null)
-            VolumePreparation.Detach(pod, layout, create.Member, copy.Uid, copy.FloorAt(observation.Observed.Now));
-        else if (create.Start == PodStart.FormCluster && observation.Snapshot is { } source)
-            VolumePreparation.Restore(pod, layout, create.Member, source);
-        else if (create.Start == PodStart.Survive)
-            VolumePreparation.Keep(pod, recovery!);
-        else if (create.Start == PodStart.Succeed && recovery!.Source == RecoverySource.OldVolumes)
-            VolumePreparation.Detach(pod, layout, create.Member, recovery.RestoreUid, recovery.NewRevision);
-        else if (create.Start == PodStart.Succeed && recovery!.Source == RecoverySource.Standby)
-            VolumePreparation.Promote(pod, layout, recovery);
-        else if (create.Start == PodStart.Succeed)
-            VolumePreparation.PlaceLog(pod);
+        AddVolumePreparation(pod, layout, observation, create);
 
-        // A volume on which a member may have run is no longer deleted with its restore.
+        // A volume that a KvRestore has prepared is deleted with that KvRestore. Once a member may have run on the
+        // volume, that must not happen any more, so the annotation that links the two is removed first.
         if (observation.Observed.Volumes.FirstOrDefault(
                 volume => volume.Member == create.Member && volume.PreparedFor is not null) is { } prepared)
         {
@@ -225,6 +217,38 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
 
         await CreateAsync(
             await _memory.AddAsync(pod, layout, observation.Observed.Volumes, cancellationToken), cancellationToken);
+    }
+
+    /// <summary>Adds the init container that prepares the data of a cluster's first member, if that data comes from a
+    /// copied volume, a backup, a surviving member or a standby.</summary>
+    private static void AddVolumePreparation(
+        V1Pod pod, ClusterLayout layout, Observation observation, ClusterAction.CreatePod create)
+    {
+        ObservedCluster observed = observation.Observed;
+        RecoveryRecord? recovery = observed.Record.Recovery;
+        ObservedVolume? copy =
+            observed.Volumes.FirstOrDefault(volume => volume.Member == create.Member && volume.IsChosenCopy);
+        switch (create.Start)
+        {
+            case PodStart.FormCluster when copy is not null:
+                VolumePreparation.Detach(pod, layout, create.Member, copy.Uid, copy.FloorAt(observed.Now));
+                break;
+            case PodStart.FormCluster when observation.Snapshot is { } source:
+                VolumePreparation.Restore(pod, layout, create.Member, source);
+                break;
+            case PodStart.Survive:
+                VolumePreparation.Keep(pod, recovery!);
+                break;
+            case PodStart.Succeed when recovery!.Source == RecoverySource.OldVolumes:
+                VolumePreparation.Detach(pod, layout, create.Member, recovery.RestoreUid, recovery.NewRevision);
+                break;
+            case PodStart.Succeed when recovery!.Source == RecoverySource.Standby:
+                VolumePreparation.Promote(pod, layout, recovery);
+                break;
+            case PodStart.Succeed:
+                VolumePreparation.PlaceLog(pod);
+                break;
+        }
     }
 
     private async Task InspectAsync(
@@ -251,8 +275,9 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
             },
             cancellationToken);
 
-    /// <summary>Dry-runs the new pod before deleting the old one, so that a rejected pod does not leave the member
-    /// down. A quota need only have room for it once the old pod is gone.</summary>
+    /// <summary>Deletes a member's pod so that a later pass creates it again. The new pod is first created in a dry
+    /// run, so that a pod which the API server would refuse does not leave the member down. A ResourceQuota needs to
+    /// have room for the new pod only after the old pod is gone.</summary>
     private async Task RestartAsync(
         ClusterLayout layout,
         Observation observation,
@@ -272,14 +297,16 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         }
 
         await client.DeleteAsync<V1Pod>(
-            restart.Member, layout.Namespace, Exactly(restart.Uid, restart.Version), cancellationToken);
+            restart.Member, layout.Namespace, ExactDeletion.Of(restart.Uid, restart.Version), cancellationToken);
     }
 
     private Task<V1Pod> BuildTrialAsync(
         ClusterLayout layout, Observation observation, string member, CancellationToken cancellationToken)
     {
         V1Pod trial = MemberPod.Build(layout, member, PodStart.Resume, "", isServing: true);
-        trial.Metadata.Name = $"{layout.Name}-trial"; // A refusal quotes it, and must read the same in each pass.
+
+        // The API server's refusal quotes the pod's name. A fixed name keeps the message the same in each pass.
+        trial.Metadata.Name = $"{layout.Name}-trial";
         return _memory.AddAsync(trial, layout, observation.Observed.Volumes, cancellationToken);
     }
 
@@ -314,72 +341,10 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
             },
             cancellationToken);
 
-    /// <summary>Also records what a later KvCluster of this name needs to know to resume.</summary>
-    internal static void Retain(ClusterLayout layout, ClusterRecord record, V1PersistentVolumeClaim claim)
-    {
-        claim.SetLabel(Names.Retained, "true");
-        if (RecordConverter.ParseId(claim.GetAnnotation(Names.InitializedFor)) != record.ClusterId)
-            return;
-
-        IEnumerable<MemberRecord> voters = record.Members.Where(member => member.Phase == MemberPhase.Ready);
-        if (layout.Cluster.DeletionTimestamp() is null)
-            claim.SetAnnotation(Names.Removed, "true");
-        else if (voters.Any())
-            claim.SetAnnotation(Names.Voters, string.Join(',', voters.Select(member => member.Name)));
-    }
-
-    private static void Resume(ClusterLayout layout, V1PersistentVolumeClaim claim)
-    {
-        claim.Metadata.Labels?.Remove(Names.Retained);
-        claim.SetAnnotation(Names.Voters, null); // It would be outdated if the operator misses the next deletion.
-        claim.SetAnnotation(Names.Resumed, "true");
-        claim.SetAnnotation(Names.ClusterUid, layout.Uid);
-        claim.SetAnnotation(Names.Home, ClaimHome.Of(layout, claim).ToString());
-    }
-
-    private static void MarkVolume(ClusterLayout layout, V1PersistentVolumeClaim claim, ulong clusterId)
-    {
-        claim.SetAnnotation(Names.InitializedFor, RecordConverter.FormatId(clusterId));
-        claim.SetAnnotation(Names.Home, ClaimHome.Of(layout, claim).ToString());
-    }
-
-    private static void Use(ClusterLayout layout, V1PersistentVolumeClaim claim, ulong clusterId)
-    {
-        claim.SetLabel(Names.Retained, null);
-        claim.SetAnnotation(Names.Fenced, null);
-        claim.SetAnnotation(Names.Standby, null);
-        MarkVolume(layout, claim, clusterId);
-    }
-
-    private static void TakeCopy(ClusterLayout layout, V1PersistentVolumeClaim claim, ClusterAction.TakeCopy take)
-    {
-        Label(layout, claim, take.Member);
-        Resume(layout, claim);
-        claim.SetAnnotation(Names.InitializedFor, null);
-        claim.SetAnnotation(Names.CopyOf, RecordConverter.FormatId(take.OriginalId));
-        claim.SetAnnotation(Names.CopiedRevision, $"{take.Revision}");
-    }
-
-    private static void Fence(ClusterLayout layout, V1PersistentVolumeClaim claim, ClusterAction.FenceVolume fence)
-    {
-        Label(layout, claim, fence.Member);
-        claim.SetLabel(Names.Retained, "true");
-        claim.SetAnnotation(Names.Fenced, fence.Recovery.ToString(CultureInfo.InvariantCulture));
-    }
-
-    /// <summary>A copy under another name has the labels of its original, or none.</summary>
-    private static void Label(ClusterLayout layout, V1PersistentVolumeClaim claim, string member)
-    {
-        foreach ((string key, string value) in layout.Labels())
-            claim.SetLabel(key, value);
-        claim.SetLabel(Names.Member, member);
-        claim.SetAnnotation(Names.ClusterUid, layout.Uid);
-    }
-
     private Task<V1KvCluster?> DropRequestAsync(
         ClusterLayout layout, ClusterAction.DropRequest drop, ReconcileState state, CancellationToken cancellationToken)
     {
-        state.LeaderMoveFailures = 0; // so that the next request is tried again
+        state.LeaderMoveFailures = 0; // The next request for a leadership transfer gets its own attempts.
         return client.ModifyAsync<V1KvCluster>(
             layout.Name,
             layout.Namespace,
@@ -394,8 +359,8 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
             cancellationToken);
     }
 
-    /// <summary>Builds a claim at least as large as the other members' claims. It must hold the same data, and theirs
-    /// do not shrink if the spec's size is lowered.</summary>
+    /// <summary>Builds the claim for a new member. The claim is at least as large as the other members' claims, because
+    /// it must hold the same data, and those claims do not shrink when the spec's size is lowered.</summary>
     internal static V1PersistentVolumeClaim NewVolume(ClusterLayout layout, ObservedCluster observed, string member)
     {
         V1PersistentVolumeClaim claim = MemberVolume.Build(layout, member);
@@ -403,20 +368,13 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         claim.SetAnnotation(Names.HasLogVolume, layout.Spec.Storage.Log is null ? null : "true");
         if (DefaultMemory.AppliesTo(layout, observed))
             claim.SetAnnotation(Names.DefaultMemory, "true");
-        long most = observed.Volumes
+        long largestBytes = observed.Volumes
             .Where(volume => volume is { IsOurs: true, IsRetained: false } &&
                 volume.CapacityBytes >= volume.RequestedBytes)
             .Select(volume => volume.RequestedBytes).DefaultIfEmpty().Max();
-        if (most > layout.VolumeBytes)
-            claim.Spec.Resources!.Requests!["storage"] = most.ToString(CultureInfo.InvariantCulture);
+        if (largestBytes > layout.VolumeBytes)
+            claim.Spec.Resources!.Requests!["storage"] = largestBytes.ToString(CultureInfo.InvariantCulture);
         return claim;
-    }
-
-    private static void Grow(ClusterLayout layout, V1PersistentVolumeClaim claim)
-    {
-        claim.Spec.Resources ??= new V1VolumeResourceRequirements();
-        claim.Spec.Resources.Requests ??= new Dictionary<string, ResourceQuantity>();
-        claim.Spec.Resources.Requests["storage"] = new ExactQuantity(layout.Spec.Storage.Size);
     }
 
     private async Task SetFinalizerAsync(ClusterLayout layout, bool isWanted, CancellationToken cancellationToken) =>
@@ -436,7 +394,8 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
             },
             cancellationToken);
 
-    /// <summary>Creates the object. If it already exists, the next reconcile examines it.</summary>
+    /// <summary>Creates an object. If an object of that name already exists, nothing happens, and the next pass
+    /// examines the existing object.</summary>
     private async Task CreateAsync<TEntity>(TEntity entity, CancellationToken cancellationToken)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
@@ -448,9 +407,4 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         {
         }
     }
-
-    internal static V1DeleteOptions Exactly(string uid, string version) => new()
-    {
-        Preconditions = new V1Preconditions { Uid = uid, ResourceVersion = version },
-    };
 }

@@ -10,24 +10,30 @@ using Kv.Operator.Resources.MemberPods;
 
 namespace Kv.Operator.Clusters.Acting;
 
-/// <summary>Gives a member a memory request and limit if neither its spec nor its namespace does. kv-node derives its
-/// budgets from the limit.
-///
-/// A cluster that has run without a limit may need more than the default, so only new clusters get it. Their claims
-/// record that, because claims outlive the pods and the KvCluster. The values are not part of the template hash.
-/// </summary>
+/// <summary>Gives a member's pod a memory request and limit if neither the spec nor the namespace's defaults do,
+/// because kv-node derives its memory budgets from the limit.
+/// <para>A cluster that has run without a limit may need more than the default, so only new clusters get the default.
+/// An annotation on their claims records that, because claims outlive the pods and the KvCluster. The default values
+/// are not part of the template hash.</para></summary>
 internal sealed class DefaultMemory(IKubernetesClient client)
 {
     private const string Memory = "memory";
 
     private static readonly string Request = $"{StoreSizing.DefaultRequestMebibytes}Mi";
 
-    /// <summary>Whether to mark a new claim: it is the first of a new cluster, or the others are marked.</summary>
-    public static bool AppliesTo(ClusterLayout layout, ObservedCluster observed) =>
-        observed.Volumes.Any(volume => volume is { IsOurs: true, HasDefaultMemory: true }) ||
-        (observed.Record is { ClusterId: 0, Recovery: null } && layout.Spec.Bootstrap?.FromEtcd is null);
+    /// <summary>Whether a new claim gets the annotation that gives its member the default memory. That is the case if
+    /// the cluster's other claims have the annotation, or if the cluster is new and neither recovers nor adopts an etcd
+    /// cluster.</summary>
+    public static bool AppliesTo(ClusterLayout layout, ObservedCluster observed)
+    {
+        if (observed.Volumes.Any(volume => volume is { IsOurs: true, HasDefaultMemory: true }))
+            return true;
+        bool isNewCluster = observed.Record is { ClusterId: 0, Recovery: null };
+        return isNewCluster && layout.Spec.Bootstrap?.FromEtcd is null;
+    }
 
-    /// <summary>Returns the pod to create. Dry runs show the namespace's defaults and restrictions.</summary>
+    /// <summary>Returns the pod to create, with the default memory if that applies. Dry runs show whether the namespace
+    /// adds its own defaults, and whether it admits the operator's default.</summary>
     public async Task<V1Pod> AddAsync(
         V1Pod pod, ClusterLayout layout, IEnumerable<ObservedVolume> volumes, CancellationToken cancellationToken)
     {
@@ -35,15 +41,19 @@ internal sealed class DefaultMemory(IKubernetesClient client)
         if (HasMemory(pod) || !volumes.Any(volume => volume.Member == member && volume.HasDefaultMemory))
             return pod;
 
-        (V1Pod? plain, bool isOverQuota) = await DryRunAsync(pod, cancellationToken);
-        if (isOverQuota || (plain is not null && HasMemory(plain)))
+        (V1Pod? plain, bool isPlainOverQuota) = await DryRunAsync(pod, cancellationToken);
+        bool hasNamespaceDefault = plain is not null && HasMemory(plain);
+        if (isPlainOverQuota || hasNamespaceDefault)
             return pod;
 
         V1Pod limited = WithMemory(pod, StoreSizing.DefaultMemoryMebibytes(layout.QuotaBytes));
-        (V1Pod? admitted, isOverQuota) = await DryRunAsync(limited, cancellationToken);
+        (V1Pod? admitted, bool isLimitedOverQuota) = await DryRunAsync(limited, cancellationToken);
+        if (admitted is not null)
+            return limited;
 
-        // If a quota requires a limit, the pod may fit once the pod that it replaces is deleted.
-        return admitted is not null || (plain is null && isOverQuota) ? limited : pod;
+        // Both pods were refused if a ResourceQuota requires a limit but has no room at present. The pod with the limit
+        // is then the right one, because it may fit once the pod that it replaces is deleted.
+        return plain is null && isLimitedOverQuota ? limited : pod;
     }
 
     private static bool HasMemory(V1Pod pod) =>

@@ -1,5 +1,6 @@
 using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Observing.Readers;
@@ -8,12 +9,14 @@ using Kv.Operator.Resources.MemberPods;
 
 namespace Kv.Operator.Clusters.Acting;
 
-/// <summary>Fits the spread rules of one pod to its volume and to the members that are leaving. None of this is part of
-/// the template, so it makes no pod outdated.</summary>
+/// <summary>Adjusts the rules that spread the members over nodes and zones for one pod, according to where its volume
+/// is and which members are leaving. These adjustments are not part of the template hash, so they make no pod outdated.
+/// </summary>
 internal sealed class PodPlacer(IKubernetesClient client)
 {
-    /// <summary>The CRDs that show Karpenter and GKE Autopilot. Both add a node for a pod that finds none. But
-    /// Karpenter ignores a pod that names nodes, and Autopilot restricts how a pod may select them.</summary>
+    /// <summary>The names of the CRDs whose presence shows that Karpenter or GKE Autopilot runs. Both add a node for a
+    /// pod that finds none. The operator names no nodes in a pod's affinity there, because Karpenter ignores such a
+    /// pod, and Autopilot restricts how a pod may select nodes.</summary>
     private static readonly string[] ProvisionerDefinitions =
         ["nodepools.karpenter.sh", "allowlistedworkloads.auto.gke.io", "allowlistedv2workloads.auto.gke.io"];
 
@@ -31,11 +34,12 @@ internal sealed class PodPlacer(IKubernetesClient client)
         // The planner asks to avoid nodes for three kinds of pod. A member that joins a cluster with a required node
         // spread already has an anti-affinity against the other members. The pod that inspects a replacement's volume,
         // and a member that moves off a crowded node, may lack such a rule.
-        bool inspects = pod.GetAnnotation(Api.Names.Inspects) is not null;
+        bool inspects = pod.GetAnnotation(Names.Inspects) is not null;
         bool mayLackAntiAffinity = inspects || !avoided.AreFull;
 
-        // Only a node's name keeps that node free while its member has no pod, which matters if no node can be added.
-        // If the operator may not read CRDs, it names nodes only for a pod that may lack the anti-affinity.
+        // Naming the avoided nodes is preferred, because an anti-affinity does not keep a node free while its member
+        // has no pod, and that matters if no node can be added. If the operator may not read CRDs to find out whether
+        // nodes are added, it names nodes only for a pod that may lack the anti-affinity.
         bool? areNodesAdded = avoided.Nodes.Length == 0 ? false : await HasProvisionerAsync(cancellationToken);
         bool namesNodes = areNodesAdded is { } added ? !added : mayLackAntiAffinity;
         if (namesNodes)
@@ -53,7 +57,8 @@ internal sealed class PodPlacer(IKubernetesClient client)
         }
     }
 
-    /// <returns>Null if the operator may not find out.</returns>
+    /// <summary>Whether Karpenter or GKE Autopilot adds nodes to this Kubernetes cluster; null if the operator may not
+    /// read the CRDs that would show it.</summary>
     private async Task<bool?> HasProvisionerAsync(CancellationToken token)
     {
         try
@@ -75,31 +80,43 @@ internal sealed class PodPlacer(IKubernetesClient client)
     private async Task FitAsync(
         V1Pod pod, ClusterLayout layout, Observation observation, CancellationToken cancellationToken)
     {
-        if (layout.Spec.Scheduling is not ({ NodeSpread: Api.SpreadRule.Required } or
-            { ZoneSpread: Api.SpreadRule.Required }))
-        {
+        SchedulingSpec? scheduling = layout.Spec.Scheduling;
+        if (scheduling?.NodeSpread != SpreadRule.Required && scheduling?.ZoneSpread != SpreadRule.Required)
             return;
-        }
 
-        ClusterRecord record = observation.Observed.Record;
-        if (record.Find(pod.Name()) is { Phase: MemberPhase.Joining })
+        // A joining member may take the node or zone of a member that is on its way out.
+        if (observation.Observed.Record.Find(pod.Name()) is { Phase: MemberPhase.Joining })
         {
-            Spread.Overlook(pod, layout, [.. observation.Observed.Pods.Select(each => each.Member)
-                .Where(name => record.Find(name) is null or { Phase: MemberPhase.Replacing or MemberPhase.Leaving })
-                .OrderBy(name => record.Find(name) is null)]);
+            Spread.Overlook(pod, layout, LeavingMembersOf(observation.Observed));
             return;
         }
 
         Spread.Overlook(pod, layout, []);
-        foreach (V1PersistentVolumeClaim claim in observation.Volumes.Concat(observation.LogClaims).Where(claim =>
-            claim.Spec.VolumeName is { Length: > 0 } &&
-            pod.Spec.Volumes.Any(volume => volume.PersistentVolumeClaim?.ClaimName == claim.Name())))
+        foreach (V1PersistentVolumeClaim claim in observation.Volumes.Concat(observation.LogClaims))
         {
-            // A volume that cannot be read may be tied to its zone.
+            bool isMounted = pod.Spec.Volumes.Any(each => each.PersistentVolumeClaim?.ClaimName == claim.Name());
+            if (!isMounted || string.IsNullOrEmpty(claim.Spec.VolumeName))
+                continue;
+
+            // If a volume is tied to a zone or a node, a required spread could only keep the pod from its volume. A
+            // volume that the operator cannot read is assumed to be tied.
             V1PersistentVolume? volume = await FindAsync(claim.Spec.VolumeName, cancellationToken);
             if (volume is null || volume.Spec.NodeAffinity is not null)
                 Spread.Relax(pod, layout, isTiedToNode: StrandedVolumes.IsLocal(volume, claim));
         }
+    }
+
+    /// <summary>Returns the members that still have a pod although they are leaving or being replaced, followed by
+    /// those that the record no longer lists.</summary>
+    private static string[] LeavingMembersOf(ObservedCluster observed)
+    {
+        ClusterRecord record = observed.Record;
+        return
+        [
+            .. observed.Pods.Select(pod => pod.Member)
+                .Where(name => record.Find(name) is null or { Phase: MemberPhase.Replacing or MemberPhase.Leaving })
+                .OrderBy(name => record.Find(name) is null),
+        ];
     }
 
     private async Task<V1PersistentVolume?> FindAsync(string name, CancellationToken cancellationToken)

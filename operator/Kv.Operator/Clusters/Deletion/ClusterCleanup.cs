@@ -3,12 +3,12 @@ using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Snapshots.Model;
-using Kv.Operator.Clusters.Acting;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Observing.Readers;
 using Kv.Operator.Clusters.Recording;
 using Kv.Operator.Clusters.Volumes;
+using Kv.Operator.Resources.ApiCalls;
 using Kv.Operator.Resources.MemberPods;
 
 namespace Kv.Operator.Clusters.Deletion;
@@ -69,14 +69,14 @@ internal sealed class ClusterCleanup(IKubernetesClient client, ISnapshotEvents e
         if (reasonToKeep is null)
         {
             await client.DeleteAsync<V1PersistentVolumeClaim>(
-                claim.Name(), layout.Namespace, ClusterExecutor.Exactly(volume.Uid, volume.Version), cancellationToken);
+                claim.Name(), layout.Namespace, ExactDeletion.Of(volume.Uid, volume.Version), cancellationToken);
             await new LogClaims(client).DeleteAsync(layout, volume.Member, cancellationToken);
             return new ClusterAction.DeleteVolume(
                 volume.Member, volume.Uid, volume.Version, "The cluster was deleted.");
         }
 
         V1PersistentVolumeClaim retained = KubernetesJson.Clone(claim);
-        ClusterExecutor.Retain(layout, record, retained);
+        ClaimChanges.Retain(layout, record, retained);
         await client.PatchAsync(claim, retained, cancellationToken);
         return new ClusterAction.RetainVolume(volume.Member, volume.Uid, $"It is kept because {reasonToKeep}.");
     }

@@ -10,28 +10,32 @@ using Kv.Operator.Members;
 
 namespace Kv.Operator.Clusters.Memory;
 
-/// <summary>Per-cluster state kept in memory between reconciles. Losing it only causes delays.</summary>
+/// <summary>What the operator remembers about one cluster between passes. This state is only in memory, because its
+/// loss in a restart causes delays, but no wrong decision.</summary>
 public sealed class ReconcileState
 {
-    /// <summary>Observations closer together than this count as one, so that two of them show that a learner is keeping
-    /// up.</summary>
+    /// <summary>The shortest time between two observations that count separately. A learner must be caught up in two
+    /// observations, and two that follow each other at once would not show that it keeps up.</summary>
     private static readonly TimeSpan ObservationInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>The retry delay after a rejected volume expansion. Other actions run in the meantime.</summary>
+    /// <summary>The time before a volume expansion that the API server has refused is tried again. Other actions run in
+    /// the meantime.</summary>
     private static readonly TimeSpan BetweenResizes = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
 
-    private readonly Dictionary<ulong, (int Looks, long At)> _caughtUp = [];
+    private readonly Dictionary<ulong, (int Count, long At)> _caughtUp = [];
     private string _awaited = "";
     private TimeSpan _pause;
 
     /// <summary>The UID of the KvCluster.</summary>
     public string Uid { get; init; } = "";
 
-    /// <summary>The UIDs of the cached claims when the API server last had this object; null before that.</summary>
+    /// <summary>The UIDs of the cluster's cached claims at the time when the API server last confirmed that the
+    /// KvCluster exists; null before the first confirmation.</summary>
     public HashSet<string>? ConfirmedClaims { get; set; }
 
+    /// <summary>The number of leadership transfers that have failed in a row.</summary>
     public int LeaderMoveFailures { get; set; }
 
     public CrashWindow Crashes { get; } = new();
@@ -44,57 +48,61 @@ public sealed class ReconcileState
 
     public OperatorLogin Access { get; } = new();
 
-    public DeletionProtection Protection { get; } = new();
+    public RecordingMemory Recording { get; } = new();
 
-    public RolloutCheck Check { get; } = new();
+    public RolloutCheck RolloutCheck { get; } = new();
 
     public ClientNames Clients { get; } = new();
 
     public ClusterHistory History { get; } = new();
 
-    public PrefixQuotaKeeper Usage { get; } = new();
+    public PrefixQuotaKeeper PrefixQuotas { get; } = new();
 
     public AdoptionProgress Adoption { get; } = new();
 
+    /// <summary>Whether this operator process has observed the cluster at least once.</summary>
     public bool HasLooked { get; set; }
 
-    /// <summary>One of the operator's members that reached a quorum in the last observation.</summary>
+    /// <summary>The endpoint of a member that reached a quorum in the last observation; null if no member did. Members
+    /// of an etcd cluster that is being adopted do not count.</summary>
     public MemberEndpoint? Voter { get; set; }
 
-    /// <summary>What the latest pass has seen; null if it failed before that.</summary>
+    /// <summary>The desired and observed state from which the latest pass has planned; null if that pass has not
+    /// reached its plan.</summary>
     public PlanContext? View { get; set; }
 
-    /// <summary>Whether all aliases lead to the operator's members.</summary>
+    /// <summary>Whether every alias leads to the operator's members. An alias is a Service that the operator takes over
+    /// from an adopted etcd cluster, so that the clients keep their address.</summary>
     public bool AreAliasesKept { get; set; }
 
-    /// <summary>When and why the last compaction failed.</summary>
+    /// <summary>The time and the error of the last compaction if it failed; otherwise null.</summary>
     public (DateTimeOffset At, string Why)? CompactionFailure { get; set; }
 
-    /// <summary>Hashes of shared objects as they were last applied, by kind and name.</summary>
+    /// <summary>What the preparation has last written, so that a pass does not repeat the write. For a shared object
+    /// such as a Service, the key is its kind and name, and the value is the hash of the applied object, or empty if
+    /// the object was deleted.</summary>
     public ConcurrentDictionary<string, string> Applied { get; } = new();
 
-    /// <summary>The last action that the API server rejected.</summary>
+    /// <summary>The last action if it was refused; null if it succeeded.</summary>
     public ClusterAction? Refused { get; set; }
 
-    /// <summary>Other actions run until that restart is tried again, because one of them may make room for it.
-    /// </summary>
+    /// <summary>The restart of a rolling update that the API server has refused; null if there is none. Other actions
+    /// run until the restart is tried again, because one of them may make room for the new pod.</summary>
     public RefusedRollout? RefusedRollout { get; set; }
 
-    /// <summary>The size, error and time of the last rejected volume expansion.</summary>
+    /// <summary>The size, the error and the timestamp of the last volume expansion if the API server refused it;
+    /// otherwise null.</summary>
     public (long Bytes, string Why, long At)? RefusedResize { get; set; }
 
-    /// <summary>The last published event, used to suppress repeats.</summary>
-    public (string Reason, string Text) LastEvent { get; set; }
-
-    /// <summary>The next polling delay. It starts short and grows, because most waits either end at once or take long.
-    /// </summary>
-    /// <param name="most">The upper limit, from the plan.</param>
-    public TimeSpan PauseBeforeNext(string awaited, TimeSpan most)
+    /// <summary>Returns the delay before the next pass while the plan waits. The delay starts short and grows for as
+    /// long as the plan waits for the same thing, because most waits either end at once or take long.</summary>
+    /// <param name="awaited">The description of what the plan waits for.</param>
+    public TimeSpan PauseBeforeNext(string awaited, TimeSpan pauseMax)
     {
         _pause = _awaited == awaited ? _pause * 1.5 : FirstPause;
         _awaited = awaited;
-        if (_pause > most)
-            _pause = most;
+        if (_pause > pauseMax)
+            _pause = pauseMax;
         return _pause;
     }
 
@@ -103,8 +111,8 @@ public sealed class ReconcileState
     {
         ClusterAction.GrowVolume grow => RefusedResize?.Bytes == grow.Bytes,
         ClusterAction.RestartPod => Refused == action || RefusedRollout?.Restart == action,
-        ClusterAction.CreatePod or ClusterAction.CreateVolume or ClusterAction.InspectVolume
-            or ClusterAction.TakeSnapshot or ClusterAction.TakeLastSnapshot => Refused == action,
+        ClusterAction.CreatePod or ClusterAction.CreateVolume or ClusterAction.InspectVolume => Refused == action,
+        ClusterAction.TakeSnapshot or ClusterAction.TakeLastSnapshot => Refused == action,
         _ => false,
     };
 
@@ -117,13 +125,15 @@ public sealed class ReconcileState
             RefusedRollout = null;
     }
 
-    /// <summary>The error if an expansion to this size was recently rejected.</summary>
+    /// <summary>Returns the API server's error if it has recently refused to expand a volume to this size; otherwise
+    /// null.</summary>
     public string? ResizeRefusal(long bytes, TimeProvider clock) =>
         RefusedResize is { } refused && refused.Bytes == bytes && clock.GetElapsedTime(refused.At) < BetweenResizes
             ? refused.Why
             : null;
 
-    /// <summary>Counts the consecutive observations in which a member was caught up.</summary>
+    /// <summary>Adds an observation of the member with this ID, and returns the number of consecutive observations in
+    /// which the member had caught up with the others.</summary>
     public int CountCaughtUp(ulong id, bool isCaughtUp, TimeProvider clock)
     {
         long now = clock.GetTimestamp();
@@ -133,10 +143,10 @@ public sealed class ReconcileState
             return 0;
         }
 
-        bool isKnown = _caughtUp.TryGetValue(id, out (int Looks, long At) before);
+        bool isKnown = _caughtUp.TryGetValue(id, out (int Count, long At) before);
         if (isKnown && clock.GetElapsedTime(before.At, now) < ObservationInterval)
-            return before.Looks;
-        _caughtUp[id] = (before.Looks + 1, now);
-        return before.Looks + 1;
+            return before.Count;
+        _caughtUp[id] = (before.Count + 1, now);
+        return before.Count + 1;
     }
 }

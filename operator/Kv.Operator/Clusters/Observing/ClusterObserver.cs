@@ -1,10 +1,8 @@
-using System.Collections.Concurrent;
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Access.Certificates;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Snapshots.Model;
-using Kv.Operator.Clusters.Adoption;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Memory;
 using Kv.Operator.Clusters.Model;
@@ -12,384 +10,222 @@ using Kv.Operator.Clusters.Observing.Nodes;
 using Kv.Operator.Clusters.Observing.Readers;
 using Kv.Operator.Clusters.Planning.Context;
 using Kv.Operator.Clusters.Planning.Rules;
-using Kv.Operator.Clusters.Volumes;
+using Kv.Operator.Clusters.Preparing;
 using Kv.Operator.Members;
 using Kv.Operator.Resources.MemberPods;
 
 namespace Kv.Operator.Clusters.Observing;
 
-/// <summary>Collects the observed state of a cluster for the planner. Changes nothing.</summary>
-public sealed class ClusterObserver(
+/// <summary>Step 2 of a pass. Collects the observed state of a cluster for the planner. This step changes no Kubernetes
+/// object and no member. It only updates what the operator remembers, such as the progress of the members. An instance
+/// serves one pass.</summary>
+internal sealed class ClusterObserver(
     IClusterObjects objects,
     IKubernetesClient client,
     IMemberClient calls,
     NodeZones zones,
     TimeProvider clock)
 {
-    private readonly ConcurrentDictionary<string, ConnectionFailure> _failures = new();
+    private readonly ObjectFinder _finder = new(objects, client);
+    private readonly ObjectInspector _inspector = new(client, zones, clock);
+    private readonly MemberPoller _poller = new(client, calls, clock);
 
-    public async Task<Observation> ObserveAsync(
+    public async Task<Observation> ObserveAsync(Preparation preparation, ReconcileState state, CancellationToken token)
+    {
+        ClusterCertificates certificates = preparation.Certificates ?? ClusterCertificates.None;
+        Observation observation = await ReadAsync(preparation.Layout, preparation.Desired, certificates, state, token);
+
+        state.Voter = observation.PreferredEndpoint(isOwn: true);
+        state.HasLooked = true;
+        state.History.Add(observation.Observed.Now, observation.Observed.Answers);
+        return AddDerivedFacts(observation, preparation);
+    }
+
+    private async Task<Observation> ReadAsync(
         ClusterLayout layout,
         DesiredCluster desired,
-        ReconcileState state,
         ClusterCertificates certificates,
-        CancellationToken cancellationToken)
+        ReconcileState state,
+        CancellationToken token)
     {
         ClusterRecord record = RecordConverter.Read(layout.Cluster.Status ?? new KvClusterStatus());
-        List<V1Pod> pods = [.. await objects.PodsOfAsync(layout.Namespace, layout.Name, cancellationToken)];
-        IReadOnlyList<V1PersistentVolumeClaim> claims =
-            await objects.VolumesOfAsync(layout.Namespace, layout.Name, cancellationToken);
-        List<V1PersistentVolumeClaim> volumes = [.. claims.Where(each => !IsLog(each))];
-        await AddCopiesAsync(layout, desired, record, volumes, cancellationToken);
-        await AddForeignAsync(layout, record, pods, volumes, cancellationToken);
+        FoundObjects found = await _finder.FindAsync(layout, desired, record, token);
+        MemberPoll poll =
+            await _poller.PollAsync(layout, desired, record, found.Pods, certificates.Trust, state.Access, token);
+        (ObservedPod[] pods, ObservedVolume[] volumes) =
+            await _inspector.InspectAsync(layout, desired, found, state.Starts, token);
+        (RestoreSource? snapshot, string? snapshotProblem) =
+            await new SnapshotFinder(client).FindAsync(layout, record, clock.GetUtcNow(), token);
 
-        // Members of a cluster being deleted are not queried: deletion must not depend on them.
-        IReadOnlyList<MemberEndpoint> endpoints = desired.IsDeleting
-            ? []
-            : await EndpointsAsync(layout, pods, certificates.Trust, state.Access, cancellationToken);
-        MemberEndpoint? successor = endpoints.FirstOrDefault(each => each.Member == record.Recovery?.Successor());
-        endpoints = [.. endpoints.Where(each => each != successor)];
-        (MemberReport[] reports, string? denial) = await AskAsync(endpoints, record.ClusterId, cancellationToken);
-        SourceObservation? source = await new AdoptionSourceReader(client, calls, state.Access)
-            .LookAsync(layout, desired, record, reports, cancellationToken);
-        if (source is not null)
-            (endpoints, reports) = ([.. endpoints, .. source.Endpoints], [.. reports, .. source.Reports]);
-
-        var (found, stranded) = await FindAsync(layout, desired, pods, volumes, state.Starts, cancellationToken);
-        ObservedVolume[] volumesFound = await ReadAllAsync(layout, volumes, claims, stranded, cancellationToken);
-        (RestoreSource? snapshot, string? problem) =
-            await new SnapshotFinder(client).FindAsync(layout, record, clock.GetUtcNow(), cancellationToken);
         var observed = new ObservedCluster
         {
             Now = clock.GetUtcNow(),
             Record = record,
             HasFinalizer = layout.Cluster.HasFinalizer(Names.Finalizer),
-            Pods = [.. found.Select(pod => BootstrapCorrection.Apply(pod, pods, layout, snapshot))],
-            Volumes = volumesFound,
-            Members = MembersOf(layout, reports),
-            Answers = CountObservations(reports, state),
-            Alarms = await AlarmsAsync(endpoints, reports, cancellationToken),
-            CanVolumesGrow = await CanGrowAsync(desired, volumesFound, volumes, cancellationToken),
-            ResizeRefusal = state.ResizeRefusal(desired.VolumeBytes, clock),
-            RefusedRollout = state.RefusedRollout,
-            Source = source?.Observed,
-            LeaderMoveFailures = state.LeaderMoveFailures,
-            CompactionFailure = state.CompactionFailure,
-            SnapshotProblem = problem,
-            IsLastMemberPinned = state.LastMember.IsPinned,
-            LogVolumes = [.. claims.Select(each => ClusterLayout.MemberOfLog(each.Name())).OfType<string>()],
+            Pods = [.. pods.Select(pod => BootstrapCorrection.Apply(pod, found.Pods, layout, snapshot))],
+            Volumes = volumes,
+            LogVolumes = [.. found.LogClaims.Select(claim => ClusterLayout.MemberOfLog(claim.Name())!)],
+            Members = poll.MemberList(layout),
+            Answers = CountCaughtUpObservations(poll.Reports, state),
+            Alarms = await _poller.ListAlarmsAsync(poll, token),
+            IsAuthEnabled = poll.IsAuthEnabled,
+            Source = poll.Source,
+            CanVolumesGrow = await CanGrowAsync(desired, volumes, found.DataClaims, token),
+            SnapshotProblem = snapshotProblem,
             BridgedAt = certificates.BridgedAt,
-            IsAuthEnabled = denial is null ? reports.Min(report => report.IsAuthEnabled) : true,
         };
-        observed = await AddTrendsAsync(observed, state, pods, cancellationToken);
-        observed = await AddRestoresAsync(layout, observed, successor, cancellationToken);
-        observed = await AddOnDemandAsync(layout, desired, observed, state, pods, cancellationToken);
-        return new Observation(pods, volumes, endpoints, observed)
+        observed = AddMemory(observed, desired, state);
+        observed = await AddTrendsAsync(observed, state, found.Pods, token);
+        observed = await AddRestoresAsync(layout, observed, poll.Successor, token);
+        observed = await AddRarelyNeededFactsAsync(layout, desired, observed, state, found.Pods, token);
+
+        return new Observation(found.Pods, found.DataClaims, poll.Endpoints, observed)
         {
             Snapshot = snapshot,
-            LogClaims = [.. claims.Where(IsLog)],
+            LogClaims = found.LogClaims,
             CertificatesEndAt = certificates.EndsAt,
             AuthorityRotation = certificates.Rotation,
             AuthorityLoss = certificates.Loss,
-            ConnectionFailures = _failures,
+            ConnectionFailures = _poller.Failures,
             IsAuthEnabled = observed.IsAuthEnabled,
-            Denial = denial is null ? null : state.Access.OnDenied(layout, certificates.Trust, denial),
+            Denial = poll.Denial is null ? null : state.Access.OnDenied(layout, certificates.Trust, poll.Denial),
         };
     }
 
-    /// <summary>The storage class is read only if a volume must grow.</summary>
-    private async Task<bool> CanGrowAsync(
-        DesiredCluster desired, ObservedVolume[] found, List<V1PersistentVolumeClaim> claims, CancellationToken token)
+    /// <summary>Adds the facts that follow from the finished observation and from the preparation, and starts or stops
+    /// the timers in the record, such as the time since which a member has been silent.</summary>
+    private static Observation AddDerivedFacts(Observation observation, Preparation preparation)
     {
-        bool mustGrow = found.Any(volume => volume.RequestedBytes < desired.VolumeBytes);
-        return mustGrow && (await objects.CanGrowAsync(ClassOf(claims), token) ?? true);
+        DesiredCluster desired = preparation.Desired;
+        ObservedCluster observed = observation.Observed;
+
+        // Members that deny the operator access are not down, so the timers that lead to their replacement must not
+        // start.
+        bool isLockedOut = LockOut.IsLockedOut(desired, observation);
+        ClusterRecord record = isLockedOut ? observed.Record : RecordTimers.Refresh(desired, observed);
+        observed = observed with
+        {
+            Record = record,
+            AreCertificatesReady = preparation.Problem is null,
+            RaisesQuota = desired.Problem is null && DefaultQuota.WillRise(preparation.Layout, observed),
+            AwaitsAliases = preparation.AwaitsAliases,
+            AwaitedAuth = DescribeAwaitedAuth(preparation.Layout),
+        };
+        return observation with { Observed = observed, IsLockedOut = isLockedOut };
     }
 
-    private static bool IsLog(V1PersistentVolumeClaim claim) => ClusterLayout.MemberOfLog(claim.Name()) is not null;
+    /// <summary>Returns the words that follow "Waiting for" in the status if spec.auth.enabled is not in force yet;
+    /// otherwise null.</summary>
+    private static string? DescribeAwaitedAuth(ClusterLayout layout)
+    {
+        KvAuthStatus? status = layout.Cluster.Status?.Auth;
+        if (layout.Spec.Auth?.Enabled is not { } isWanted || status?.Enabled == isWanted)
+            return null;
 
-    /// <summary>Adds what only a comparison with earlier passes shows: progress, and recent crashes.</summary>
+        string cause = status?.Message is { } message ? $" ({message.TrimEnd('.')})" : "";
+        return $"authentication to be {(isWanted ? "on" : "off")}{cause}";
+    }
+
+    /// <summary>Adds what earlier passes have learned, above all which of their actions have failed.</summary>
+    private ObservedCluster AddMemory(ObservedCluster observed, DesiredCluster desired, ReconcileState state) =>
+        observed with
+        {
+            ResizeRefusal = state.ResizeRefusal(desired.VolumeBytes, clock),
+            RefusedRollout = state.RefusedRollout,
+            LeaderMoveFailures = state.LeaderMoveFailures,
+            CompactionFailure = state.CompactionFailure,
+            IsLastMemberPinned = state.LastMember.IsPinned,
+        };
+
+    /// <summary>Adds the facts that only a comparison with earlier passes shows: whether a member that is not ready
+    /// makes progress, and how often each member has crashed recently.</summary>
     private async Task<ObservedCluster> AddTrendsAsync(
-        ObservedCluster observed, ReconcileState state, List<V1Pod> pods, CancellationToken cancellationToken)
+        ObservedCluster observed, ReconcileState state, IReadOnlyList<V1Pod> pods, CancellationToken token)
     {
-        ObservedPod[] followed = await state.Progress.AddAsync(observed, pods, calls, cancellationToken);
-        return observed with { Pods = [.. followed.Select(pod => state.Crashes.Count(pod, observed.Now))] };
+        ObservedPod[] withProgress = await state.Progress.AddAsync(observed, pods, calls, token);
+        return observed with { Pods = [.. withProgress.Select(pod => state.Crashes.Count(pod, observed.Now))] };
     }
 
-    /// <param name="successor">It belongs to another cluster than the members, so it is asked apart from them.</param>
+    /// <summary>Adds the confirmed KvRestores, and the state of the successor. The successor is the first member of the
+    /// restored cluster, which runs beside the old members during a recovery.</summary>
     private async Task<ObservedCluster> AddRestoresAsync(
-        ClusterLayout layout, ObservedCluster observed, MemberEndpoint? successor, CancellationToken cancellationToken)
+        ClusterLayout layout, ObservedCluster observed, MemberEndpoint? successor, CancellationToken token)
     {
-        // A token names a log index, so neither cluster may get the other's.
-        if (successor?.Login is { Credentials: var (user, password), Spares: var spares })
-            successor = successor with { Login = new MemberLogin(user, password) { Spares = spares } };
-        (MemberReport? report, string? denial) = observed.Record.Recovery?.Step == RecoveryStep.Seeding &&
-            successor is not null
-                ? await AskAsync(successor, cancellationToken)
-                : default;
-        bool serves = report is { Answer.ServesReads: true, Members: [{ } only] } &&
-            layout.MemberAt(only.PeerUrl) == successor!.Member && report.Answer.ClusterId != observed.Record.ClusterId;
-        return observed with
+        if (successor is not null && observed.Record.Recovery?.Step == RecoveryStep.Seeding)
         {
-            Restores = RestoreReader.Confirmed(
-                await objects.RestoresOfAsync(layout.Namespace, layout.Name, cancellationToken), layout),
-            Successor = serves ? report!.Answer : null,
-            SuccessorDenial = denial,
-        };
-    }
-
-    /// <param name="all">Includes the claims for logs.</param>
-    private async Task<ObservedVolume[]> ReadAllAsync(
-        ClusterLayout layout,
-        List<V1PersistentVolumeClaim> claims,
-        IReadOnlyList<V1PersistentVolumeClaim> all,
-        HashSet<string> stranded,
-        CancellationToken cancellationToken)
-    {
-        var volumes = new List<ObservedVolume>();
-        foreach (V1PersistentVolumeClaim claim in claims)
-        {
-            ObservedVolume volume = ObservedStateReader.Read(claim, layout);
-            bool isLost = stranded.Contains(volume.Member) || (volume is not { IsOurs: true, IsRetained: true } &&
-                await new LogClaims(client).IsLostAsync(layout, claim, all, cancellationToken));
-            volumes.Add(isLost ? volume with { IsLost = true } : volume);
+            (ObservedMemberStatus? status, string? denial) =
+                await _poller.AskSuccessorAsync(layout, successor, observed.Record.ClusterId, token);
+            observed = observed with { Successor = status, SuccessorDenial = denial };
         }
 
-        return [.. volumes];
+        IReadOnlyList<V1KvRestore> restores = await objects.RestoresOfAsync(layout.Namespace, layout.Name, token);
+        return observed with { Restores = RestoreReader.Confirmed(restores, layout) };
     }
 
-    /// <summary>Queries the members and drops responses from other clusters. A deleted pod's IP address may now belong
-    /// to another cluster's member, whose member list would make ours appear removed.</summary>
-    /// <param name="clusterId">0 if not yet known.</param>
-    private async Task<(MemberReport[] Reports, string? Denial)> AskAsync(
-        IReadOnlyList<MemberEndpoint> endpoints, ulong clusterId, CancellationToken cancellationToken)
-    {
-        (MemberReport? Report, string? Denial)[] answers =
-            await Task.WhenAll(endpoints.Select(each => AskAsync(each, cancellationToken)));
-        MemberReport[] reports =
-        [
-            .. answers.Select(each => each.Report).OfType<MemberReport>()
-                .Where(report => clusterId == 0 || report.Answer.ClusterId == clusterId),
-        ];
-        IEnumerable<string?> denials = reports.Any(report => report.Members is not null)
-            ? reports.Select(report => report.Denial)
-            : answers.Select(each => each.Denial);
-        return (reports, denials.FirstOrDefault(each => each is not null));
-    }
-
-    private async Task<(MemberReport? Report, string? Denial)> AskAsync(
-        MemberEndpoint member, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return (await calls.AskAsync(member, cause => _failures[member.Member] = cause, cancellationToken), null);
-        }
-        catch (MemberCallException exception)
-        {
-            return (null, exception.Message);
-        }
-    }
-
-    /// <summary>Adds the facts that only some plans need.</summary>
-    private async Task<ObservedCluster> AddOnDemandAsync(
+    /// <summary>Adds the facts that matter only in some situations, such as an upgrade or a change of TLS. Each reader
+    /// makes its requests only in such a situation.</summary>
+    private async Task<ObservedCluster> AddRarelyNeededFactsAsync(
         ClusterLayout layout,
         DesiredCluster desired,
         ObservedCluster observed,
         ReconcileState state,
-        List<V1Pod> pods,
-        CancellationToken cancellationToken)
+        IReadOnlyList<V1Pod> pods,
+        CancellationToken token)
     {
         ClusterRecord record = observed.Record;
         observed = observed with
         {
             Templates = PodTemplates.Read(layout, desired, observed, pods),
-            UpgradeSnapshot = await UpgradeSnapshots.FindAsync(client, layout, desired, record, cancellationToken),
-            LastSnapshot = await UpgradeSnapshots.FindLastAsync(client, layout, record, cancellationToken),
+            UpgradeSnapshot = await UpgradeSnapshots.FindAsync(client, layout, desired, record, token),
+            LastSnapshot = await UpgradeSnapshots.FindLastAsync(client, layout, record, token),
             PortUsers = await state.Clients.ReadAsync(
-                client, layout.Namespace, observed.Answers, desired.Times.TrustSettling, cancellationToken),
-            IsSnapshotRunning = await IsSnapshotRunningAsync(layout, desired, observed, cancellationToken),
+                client, layout.Namespace, observed.Answers, desired.Times.TrustSettling, token),
+            IsSnapshotRunning = await IsSnapshotRunningAsync(layout, desired, observed, token),
         };
-        return await PlacementReader.AddAsync(
-            layout, new PlanContext(desired, observed), pods, zones.Schedulable, cancellationToken);
+        var context = new PlanContext(desired, observed);
+        return await PlacementReader.AddAsync(layout, context, pods, zones.Schedulable, token);
     }
 
-    /// <summary>Checked only when a defragmentation is due, because nothing else waits for snapshots.</summary>
+    /// <summary>Whether a snapshot of the cluster is being taken or verified. Only a defragmentation waits for
+    /// snapshots, so the result is false, without a request, unless a defragmentation is due.</summary>
     private async Task<bool> IsSnapshotRunningAsync(
-        ClusterLayout layout, DesiredCluster desired, ObservedCluster observed, CancellationToken cancellationToken)
+        ClusterLayout layout, DesiredCluster desired, ObservedCluster observed, CancellationToken token)
     {
         if (MaintenanceRules.DueMember(new PlanContext(desired, observed)) is null)
             return false;
+
         IList<V1KvSnapshot> snapshots =
-            await client.ListAsync<V1KvSnapshot>(layout.Namespace, cancellationToken: cancellationToken);
-        return snapshots.Any(each => each.Spec.Cluster == layout.Name &&
-            each.Status?.Phase is SnapshotReport.Running or SnapshotReport.Verifying);
+            await client.ListAsync<V1KvSnapshot>(layout.Namespace, cancellationToken: token);
+        return snapshots.Where(snapshot => snapshot.Spec.Cluster == layout.Name)
+            .Any(snapshot => snapshot.Status?.Phase is SnapshotReport.Running or SnapshotReport.Verifying);
     }
 
-    /// <returns>The pods, and the members whose volumes no node can reach any more.</returns>
-    private async Task<(IReadOnlyList<ObservedPod> Pods, HashSet<string> Stranded)> FindAsync(
-        ClusterLayout layout,
+    /// <summary>Whether a volume is smaller than the spec asks for, and its storage class allows expansion. If the
+    /// operator cannot read the storage class, it assumes that expansion is allowed.</summary>
+    private async Task<bool> CanGrowAsync(
         DesiredCluster desired,
-        List<V1Pod> pods,
-        List<V1PersistentVolumeClaim> volumes,
-        StartDelays starts,
-        CancellationToken cancellationToken)
+        ObservedVolume[] volumes,
+        IReadOnlyList<V1PersistentVolumeClaim> claims,
+        CancellationToken token)
     {
-        var found = new List<ObservedPod>();
-        var stranded = new HashSet<string>();
-        foreach (V1Pod pod in pods)
-        {
-            ObservedPod read = ObservedStateReader.Read(pod, pod.Name(), layout.Uid) with
-            {
-                Node = pod.Spec.NodeName ?? "",
-                Zone = await zones.OfAsync(pod, cancellationToken),
-            };
-            read = RestoredObjectReader.Add(read, pod, layout);
-            if (read.Inspection is null && PeerAdmission.IsRolledOut(layout) && PeerAdmission.IsMissingIn(layout, pod))
-                read = read with { Template = $"{read.Template}-any-peer" }; // makes the pod outdated
-            V1PersistentVolumeClaim? claim =
-                volumes.Find(each => each.Name() == ClusterLayout.VolumeNameOf(pod.Name()));
-            read = await UnboundVolumes.ExplainAsync(read, claim, client, cancellationToken);
-            read = await starts.ExplainAsync(read, pod, client, clock.GetUtcNow(), cancellationToken);
-            read = DroppedObjects.Explain(read, pod, layout, desired);
-            (bool? isStranded, DateTimeOffset? downSince) =
-                await new StrandedVolumes(client, clock).FindAsync(read, pod, claim, cancellationToken);
-            read = await new NodeHealth(client, clock)
-                .AddAsync(read with { NodeDownSince = downSince }, pod, cancellationToken);
-            if (isStranded == true)
-                stranded.Add(read.Member);
-            found.Add(isStranded is not null ? read : read with
-            {
-                ProblemText = $"{read.ProblemText} (the operator lacks permission to look up the volume's node)",
-            });
-        }
+        if (!volumes.Any(volume => volume.RequestedBytes < desired.VolumeBytes))
+            return false;
 
-        return (found, stranded);
+        string? storageClass = claims.Select(claim => claim.Spec.StorageClassName).OfType<string>().FirstOrDefault();
+        return await objects.CanGrowAsync(storageClass, token) ?? true;
     }
 
-    /// <summary>Finds claims with the members' names before a cluster forms. A copy from a cluster of another name has
-    /// that cluster's labels.</summary>
-    private async Task AddCopiesAsync(
-        ClusterLayout layout,
-        DesiredCluster desired,
-        ClusterRecord record,
-        List<V1PersistentVolumeClaim> volumes,
-        CancellationToken cancellationToken)
+    /// <summary>Returns each member's answer, with the number of consecutive observations in which the member has known
+    /// a leader and has been close to the highest Raft index of all members.</summary>
+    private ObservedMemberStatus[] CountCaughtUpObservations(IReadOnlyList<MemberReport> reports, ReconcileState state)
     {
-        // Without a choice in the spec, the cached pass plans an action, so a live pass follows.
-        bool mustLook = objects is LiveObjects || desired.TakesCopies || desired.ResumeFrom != 0;
-        if (!mustLook || desired.IsDeleting || record is not { ClusterId: 0, Members: [], Recovery: null })
-            return;
-        IList<V1PersistentVolumeClaim> all =
-            await client.ListAsync<V1PersistentVolumeClaim>(layout.Namespace, cancellationToken: cancellationToken);
-        volumes.AddRange(all.Where(claim => layout.IsMemberClaim(claim.Name()) &&
-            claim.GetLabel(Names.Cluster) != layout.Name &&
-            (claim.GetAnnotation(Names.InitializedFor) is not null ||
-                layout.Spec.Storage.ResumeFrom == StorageSpec.Copy)));
-    }
+        ulong highestIndex = reports.Count == 0 ? 0 : reports.Max(report => report.Answer.RaftIndex);
+        return [.. reports.Select(report => WithCount(report.Answer))];
 
-    /// <summary>Looks up conflicting pods and claims by name, because they lack the operator's labels.</summary>
-    private async Task AddForeignAsync(
-        ClusterLayout layout,
-        ClusterRecord record,
-        List<V1Pod> pods,
-        List<V1PersistentVolumeClaim> volumes,
-        CancellationToken cancellationToken)
-    {
-        foreach (MemberRecord member in record.Members)
+        ObservedMemberStatus WithCount(ObservedMemberStatus answer)
         {
-            string claimName = ClusterLayout.VolumeNameOf(member.Name);
-            bool hasVolume = volumes.Any(claim => claim.Name() == claimName);
-            if (!hasVolume)
-            {
-                AddFound(
-                    volumes,
-                    await client.GetAsync<V1PersistentVolumeClaim>(claimName, layout.Namespace, cancellationToken));
-            }
-
-            if (record.Hibernation?.Step != HibernationStep.Asleep && pods.All(pod => pod.Name() != member.Name))
-                AddFound(pods, await client.GetAsync<V1Pod>(member.Name, layout.Namespace, cancellationToken));
+            bool isCaughtUp = answer.LeaderId != 0 && highestIndex <= answer.AppliedIndex + PlanContext.LagMax;
+            return answer with { CaughtUpObservations = state.CountCaughtUp(answer.Id, isCaughtUp, clock) };
         }
     }
-
-    private static void AddFound<TEntity>(List<TEntity> to, TEntity? existing)
-        where TEntity : class
-    {
-        if (existing is not null)
-            to.Add(existing);
-    }
-
-    private async Task<List<MemberEndpoint>> EndpointsAsync(
-        ClusterLayout layout, IEnumerable<V1Pod> pods, TlsCredentials? trust, OperatorLogin access,
-        CancellationToken cancellationToken)
-    {
-        await access.RefreshAsync(client, layout, clock.GetUtcNow(), cancellationToken);
-        bool usesTls = layout.TlsState.Client.UsesTls;
-        if (usesTls && trust is null)
-            return []; // members cannot be queried without certificates
-
-        return
-        [
-            .. pods
-                .Where(pod => pod.GetAnnotation(Names.ClusterUid) == layout.Uid)
-                .Where(pod => !string.IsNullOrEmpty(pod.Status.PodIP) && pod.GetAnnotation(Names.Inspects) is null)
-                .Where(pod => pod.DeletionTimestamp() is null || // a replaced member's pod may never end
-                    layout.Cluster.Status?.Members?.Any(member => member.Name == pod.Name()) == true)
-                .Select(pod => new MemberEndpoint(
-                    pod.Name(),
-                    new UriBuilder(layout.ClientScheme, pod.Status.PodIP, ClusterLayout.ClientPort).Uri,
-                    layout.HostOf(pod.Name()))
-                {
-                    Trust = usesTls ? trust : null,
-                    Login = access.Login,
-                }),
-        ];
-    }
-
-    /// <summary>The member list from the highest-term member that served a linearizable read.</summary>
-    private static MemberEntry[]? MembersOf(ClusterLayout layout, IEnumerable<MemberReport> reports) =>
-        reports.OrderByDescending(report => report.Answer.Term)
-            .Select(report => report.Members)
-            .FirstOrDefault(members => members is not null)?
-            .Select(line => new MemberEntry(line.Id, NameOf(layout, line), line.PeerUrl)
-            {
-                IsLearner = line.IsLearner,
-                HasStarted = line.Name.Length > 0,
-                PublishedName = line.Name,
-                OtherPeerUrls = line.OtherPeerUrls,
-            })
-            .ToArray();
-
-    private static string NameOf(ClusterLayout layout, MemberListItem line) =>
-        layout.MemberAt(line.PeerUrl) ?? AdoptionSourceReader.NameOf(line.Id);
-
-    private async Task<IReadOnlyList<ObservedAlarm>> AlarmsAsync(
-        IEnumerable<MemberEndpoint> endpoints,
-        MemberReport[] reports,
-        CancellationToken cancellationToken)
-    {
-        // Listing alarms writes a Raft entry, so do it only if a member reports an alarm.
-        MemberReport? serving = reports.FirstOrDefault(report => report.Members is not null);
-        if (serving is null || !reports.Any(report => report.HasAlarms))
-            return [];
-
-        MemberEndpoint endpoint = endpoints.First(each => each.Member == serving.Answer.Member);
-        return await calls.ListAlarmsAsync(endpoint, cancellationToken);
-    }
-
-    private ObservedMemberStatus[] CountObservations(MemberReport[] reports, ReconcileState state)
-    {
-        ulong furthest = reports.Length == 0 ? 0 : reports.Max(report => report.Answer.RaftIndex);
-        return
-        [
-            .. reports.Select(report => report.Answer with
-            {
-                CaughtUpObservations = state.CountCaughtUp(
-                    report.Answer.Id,
-                    report.Answer.LeaderId != 0 && furthest <= report.Answer.AppliedIndex + PlanContext.LagMax,
-                    clock),
-            }),
-        ];
-    }
-
-    private static string? ClassOf(List<V1PersistentVolumeClaim> claims) =>
-        claims.Select(claim => claim.Spec.StorageClassName).FirstOrDefault(each => each is not null);
 }

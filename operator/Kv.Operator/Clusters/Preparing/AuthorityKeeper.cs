@@ -9,9 +9,9 @@ using Kv.Operator.Clusters.Observing.Readers;
 
 namespace Kv.Operator.Clusters.Preparing;
 
-/// <summary>Makes a cluster's CA and generated logins last as long as its data, so that they still work after a resume.
-/// The claims become additional owners of the Secrets, and Kubernetes deletes each only with its last owner.
-/// </summary>
+/// <summary>Makes the Secrets with a cluster's CA and generated logins last as long as the cluster's data, so that they
+/// still work when a new KvCluster resumes from the retained volumes. The claims become additional owners of those
+/// Secrets, and Kubernetes deletes an object only with its last owner.</summary>
 internal sealed class AuthorityKeeper(IKubernetesClient client, IClusterObjects objects)
 {
     private const string MemoryKey = "authority owners";
@@ -30,7 +30,8 @@ internal sealed class AuthorityKeeper(IKubernetesClient client, IClusterObjects 
                 .Where(claim => claim.DeletionTimestamp() is null).OrderBy(claim => claim.Name()),
         ];
 
-        // A rotation or new certificates may mean a new Secret.
+        // The Secrets are read again only when this text changes. The text covers the claims, and the parts of the
+        // status whose change may mean that a Secret was created again.
         KvClusterStatus? status = layout.Cluster.Status;
         string state = $"{status?.AuthorityRotation} {status?.CertificatesExpireAt} {status?.Auth?.Enabled} " +
             string.Join(' ', claims.Select(claim => claim.Uid()));
@@ -47,22 +48,30 @@ internal sealed class AuthorityKeeper(IKubernetesClient client, IClusterObjects 
         }
         catch (KubernetesException exception) when (!exception.IsConflict)
         {
-            // A policy or a broken webhook must not stop repairs. At worst, a resumed cluster gets a new CA.
+            // An admission policy or a broken webhook must not stop repairs, so the error is ignored. At worst, a
+            // resumed cluster gets a new CA. A forbidden write is not repeated until the claims or the Secrets change.
             if (exception.IsForbidden)
                 reconcileState.Applied[MemoryKey] = state;
         }
     }
 
-    /// <summary>Call this when a KvCluster takes over the CA of an earlier one. Its manifest usually lacks the last
-    /// rotation request, and that difference must not start a rotation.</summary>
+    /// <summary>Notes in the CA's Secret that the cluster's present request for a CA rotation has been handled. Call
+    /// this method when a KvCluster takes over the CA of an earlier KvCluster. The new manifest usually lacks the last
+    /// request, and that difference must not start a rotation.</summary>
     public static void RecordRotationHandled(V1Secret secret, ClusterLayout layout) =>
         secret.SetAnnotation(Names.RotateAuthority, layout.Cluster.GetAnnotation(Names.RotateAuthority) ?? "");
 
+    /// <summary>Makes the KvCluster and all its claims the owners of a Secret. A Secret of an earlier KvCluster is
+    /// taken over only if one of the claims already owns it, which shows that the Secret belongs to the same data.
+    /// </summary>
+    /// <returns>Whether the Secret was changed.</returns>
     private static bool SetOwners(V1Secret secret, ClusterLayout layout, V1PersistentVolumeClaim[] claims)
     {
         bool isOurs = secret.GetAnnotation(Names.ClusterUid) == layout.Uid;
-        int owners = claims.Count(claim => secret.IsOwnedBy(claim));
-        if (owners == (isOurs ? claims.Length : 0))
+        int owningClaims = claims.Count(claim => secret.IsOwnedBy(claim));
+        bool isUpToDate = isOurs && owningClaims == claims.Length;
+        bool isForeign = !isOurs && owningClaims == 0;
+        if (isUpToDate || isForeign)
             return false;
 
         secret.SetAnnotation(Names.ClusterUid, layout.Uid);

@@ -11,9 +11,9 @@ using Kv.Operator.Resources.MemberPods;
 
 namespace Kv.Operator.Clusters.Preparing;
 
-/// <summary>Maintains two kinds of annotations on a cluster's claims: those that stop Argo CD from deleting them, and
-/// their <see cref="ClaimHome"/>. Neither affects a pod. It also keeps each log claim in sync with its data
-/// claim.</summary>
+/// <summary>Maintains two kinds of annotations on a cluster's data claims: those that stop Argo CD from deleting a
+/// claim, and the one that records where the claim's data was written (<see cref="ClaimHome"/>). Neither kind affects a
+/// pod. This class also keeps each log claim in step with its member's data claim.</summary>
 internal sealed class ClaimKeeper(IKubernetesClient client)
 {
     private const string MemoryKey = "refused claim annotations";
@@ -38,14 +38,16 @@ internal sealed class ClaimKeeper(IKubernetesClient client)
             }
             catch (KubernetesException exception)
             {
-                // A policy or a broken webhook must not stop repairs. A refusal is retried when the claim changes.
+                // An admission policy or a broken webhook must not stop repairs, so the error is ignored. A forbidden
+                // patch is tried again only after the claim has changed.
                 if (exception.IsForbidden)
                     state.Applied[key] = claim.ResourceVersion();
             }
         }
     }
 
-    /// <returns>Null if nothing needs to change.</returns>
+    /// <summary>Returns a copy of a data claim with the annotations that it lacks; null if the claim needs no change.
+    /// </summary>
     private static V1PersistentVolumeClaim? Annotate(ClusterLayout layout, V1PersistentVolumeClaim claim)
     {
         if (!layout.IsNamedIn(claim) || !layout.IsMemberClaim(claim.Name()) || claim.DeletionTimestamp() is not null)

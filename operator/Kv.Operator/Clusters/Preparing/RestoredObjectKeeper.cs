@@ -8,8 +8,8 @@ using Kv.Operator.Clusters.Configuration;
 
 namespace Kv.Operator.Clusters.Preparing;
 
-/// <summary>Adopts the Secrets, Services and other objects that a backup tool has restored. They have the labels of a
-/// cluster of this name, but the UID of an earlier KvCluster and no owner.</summary>
+/// <summary>Adopts the Secrets, Services and other objects of a cluster that a backup tool has restored. Such an object
+/// has the labels of a cluster of this name, but it names the UID of an earlier KvCluster and has no owner.</summary>
 internal sealed class RestoredObjectKeeper(IKubernetesClient client)
 {
     /// <returns>The kinds and names of the adopted objects.</returns>
@@ -25,7 +25,8 @@ internal sealed class RestoredObjectKeeper(IKubernetesClient client)
         bool hasCertificates = layout.Tls?.Client?.Issuer == CertificateIssuer.CertManager ||
             layout.Tls?.Peer?.Issuer == CertificateIssuer.CertManager;
 
-        // The Services come last, because an unadopted Service is what makes the next pass repeat the adoption.
+        // The Services are adopted last. If the operator stops halfway, the next pass finds a Service that is not
+        // adopted yet, and that makes it repeat the whole adoption.
         return
         [
             .. await AdoptAsync<V1Secret>(layout, hasSecrets ? secrets : [], cancellationToken),
@@ -62,13 +63,14 @@ internal sealed class RestoredObjectKeeper(IKubernetesClient client)
 
     private static bool TryAdopt(ClusterLayout layout, k8s.IKubernetesObject<V1ObjectMeta> entity)
     {
-        // An object with another owner is in use, or is about to be deleted with that owner.
-        bool hasOtherOwner = entity.Metadata.OwnerReferences is { Count: > 0 } && !entity.IsOwnedBy(layout.Cluster);
-        if (!layout.IsNamedIn(entity) || entity.GetAnnotation(Names.ClusterUid) == layout.Uid || hasOtherOwner ||
-            entity.DeletionTimestamp() is not null)
-        {
+        bool isOfEarlierCluster = layout.IsNamedIn(entity) && entity.GetAnnotation(Names.ClusterUid) != layout.Uid;
+        if (!isOfEarlierCluster || entity.DeletionTimestamp() is not null)
             return false;
-        }
+
+        // An object that has another owner is not adopted, because it is in use, or is about to be deleted with that
+        // owner.
+        if (entity.Metadata.OwnerReferences is { Count: > 0 } && !entity.IsOwnedBy(layout.Cluster))
+            return false;
 
         Own(layout, entity);
         if (entity is V1Secret secret && entity.Name() == layout.AuthoritySecret)

@@ -14,8 +14,8 @@ using Kv.Operator.Resources.Networking;
 
 namespace Kv.Operator.Clusters.Preparing;
 
-/// <summary>Reconciles the Services, PodDisruptionBudget and NetworkPolicy with server-side apply. An object is applied
-/// again only if its desired state changes or it is found to be deleted.</summary>
+/// <summary>Keeps a cluster's Services, PodDisruptionBudget and NetworkPolicy, with server-side apply. An object is
+/// applied again only if its desired state has changed, or if a watch shows that it was deleted.</summary>
 public sealed class SharedObjectsReconciler(IKubernetesClient client)
 {
     public async Task KeepAsync(
@@ -28,7 +28,7 @@ public sealed class SharedObjectsReconciler(IKubernetesClient client)
         ForgetGone(objects, layout, state);
         bool hasPolicy = layout.Spec.NetworkPolicy?.Enabled == true;
 
-        // Apply the remaining objects even if one is rejected.
+        // Each object is applied even if an earlier one was refused. The first refusal is thrown at the end.
         ExceptionDispatchInfo?[] failures =
         [
             await TryAsync(ApplyAsync(SharedObjects.PeerService(layout), state, cancellationToken)),
@@ -73,6 +73,8 @@ public sealed class SharedObjectsReconciler(IKubernetesClient client)
         }
     }
 
+    /// <summary>Forgets that a Service or the PodDisruptionBudget was applied if that object has been deleted since, so
+    /// that this pass applies it again.</summary>
     private static void ForgetGone(IClusterObjects objects, ClusterLayout layout, ReconcileState state)
     {
         foreach (string service in new[] { layout.PeerService, layout.ClientService })

@@ -9,8 +9,9 @@ using Kv.Operator.Resources.MemberPods;
 
 namespace Kv.Operator.Clusters.Preparing;
 
-/// <summary>Decides which spec is in force: the present one, or the last valid one if the operator or the API server
-/// refuses the members' settings. A refused spec is checked again in every pass.</summary>
+/// <summary>Decides which spec is in force. That is the present spec, unless the operator or the API server refuses its
+/// settings for the members. The members then keep the last valid settings, and the refused spec is checked again in
+/// every pass.</summary>
 internal sealed class SpecCheck(IKubernetesClient client, OperatorDefaults defaults)
 {
     public async Task<(ClusterLayout Layout, DesiredCluster Desired)> ReadAsync(
@@ -27,27 +28,40 @@ internal sealed class SpecCheck(IKubernetesClient client, OperatorDefaults defau
             : (layout, desired);
     }
 
-    /// <summary>Dry-runs a pod with a template that is new. A policy or a quota may allow it later, so only an invalid
-    /// pod counts. The rollout reports the others.</summary>
+    /// <summary>Creates a member's pod in a dry run if the spec has a template that the status does not know yet. Only
+    /// a pod that is invalid counts as a problem of the spec. A pod that a policy or a quota forbids may be allowed
+    /// later, so the rollout reports such a refusal instead.</summary>
+    /// <returns>The API server's error if the spec is invalid; otherwise null.</returns>
     private async Task<string?> TryPodAsync(
         ClusterLayout layout, DesiredCluster desired, CancellationToken cancellationToken)
     {
-        if (desired.IsDeleting || layout.Cluster.Status?.Settings is not { Templates: { } known } settings ||
-            known.Any(each => each.Hash == desired.Template))
-        {
+        if (desired.IsDeleting || layout.Cluster.Status?.Settings is not { Templates: { } known } settings)
             return null;
-        }
-
-        if (await DryRunAsync(layout, cancellationToken) is not { } refused)
+        if (known.Any(each => each.Hash == desired.Template))
             return null;
 
-        // A policy that also rejects the present template, for example for lack of the default memory, proves nothing.
-        bool isInvalid = refused.IsInvalid && (layout.WithTemplate(known.LastOrDefault()?.Spec) is not { } present ||
-            await DryRunAsync(present, cancellationToken) is not { IsInvalid: true });
+        KubernetesException? error = await DryRunAsync(layout, cancellationToken);
+        if (error is null)
+            return null;
+        if (error.IsInvalid && await IsCausedBySpecAsync(layout, known.LastOrDefault(), cancellationToken))
+            return ApiRefusal.Describe(error);
+
+        // An error that is no refusal, such as a server error, proves nothing. A spec that was refused before therefore
+        // stays refused.
         bool wasRefused = settings.Refused == true && settings.ObservedGeneration == layout.Cluster.Generation();
-        return isInvalid || (wasRefused && !refused.IsRefusal)
-            ? $"The API server rejected an object of this cluster: {refused.Status.Message}"
-            : null;
+        return wasRefused && !error.IsRefusal ? ApiRefusal.Describe(error) : null;
+    }
+
+    /// <summary>Whether the new spec is the cause of an invalid pod. The spec is not the cause if the API server also
+    /// finds the pod of the latest known template invalid, for example because a policy misses the default memory
+    /// limit, which the trial pod lacks.</summary>
+    private async Task<bool> IsCausedBySpecAsync(
+        ClusterLayout layout, KvPodTemplate? latest, CancellationToken cancellationToken)
+    {
+        if (layout.WithTemplate(latest?.Spec) is not { } before)
+            return true;
+        KubernetesException? error = await DryRunAsync(before, cancellationToken);
+        return error is not { IsInvalid: true };
     }
 
     private async Task<KubernetesException?> DryRunAsync(ClusterLayout layout, CancellationToken cancellationToken)

@@ -3,76 +3,71 @@ using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Observing.Readers;
+using Kv.Operator.Clusters.Planning;
 using Kv.Operator.Clusters.Status;
 using Kv.Operator.Members;
 using Kv.Operator.Resources.MemberPods;
 
 namespace Kv.Operator.Clusters.Recording;
 
-/// <summary>Reports failed connections to members, and a lost CA. Both conditions are present only while they are true.
-/// They do not affect the plan or the other conditions.</summary>
+/// <summary>Builds the condition MemberUnreachable for failed connections to members, and the condition AuthorityLost
+/// for a lost CA. Each of the two conditions is present only while it is true. They affect neither the plan nor the
+/// other conditions.</summary>
 public static class AccessConditions
 {
     public const string MemberUnreachable = "MemberUnreachable";
     public const string AuthorityLost = "AuthorityLost";
 
-    /// <summary>A member refuses connections while it starts, which is no fault.</summary>
+    /// <summary>The time after the start of a member's container in which a failed connection is normal, and is not
+    /// reported.</summary>
     private static readonly TimeSpan StartTime = TimeSpan.FromSeconds(10);
 
-    /// <summary>Updates both conditions in a new status.</summary>
+    /// <summary>Updates both conditions in a new status. If the step changes nothing, the failed connections are also
+    /// appended to the status message.</summary>
     public static void Write(ClusterLayout layout, Observation observation, Step step, KvClusterStatus status)
     {
-        (string Member, ConnectionFailure Cause)[] failures =
-        [
-            .. observation.ConnectionFailures
-                .Where(each => IsExpectedToRespond(each.Key, each.Value, observation))
-                .OrderBy(each => each.Value.Reason != ConnectionFailure.TlsError)
-                .ThenBy(each => each.Key, StringComparer.Ordinal)
-                .Select(each => (each.Key, each.Value)),
-        ];
         var own = new List<V1Condition>();
-        if (failures.Length > 0)
+        if (AssessConnections(observation) is { } unreachable)
         {
-            string message = string.Join(' ', failures.GroupBy(each => each.Cause.Text, each => each.Member)
-                .Select(group => $"The operator cannot reach {string.Join(", ", group)}. {group.Key}"));
-            Add(MemberUnreachable, failures[0].Cause.Reason, message);
+            Add(MemberUnreachable, unreachable);
             if (step.Action.IsPassive)
-                status.Message = $"{status.Message} {message}".TrimStart();
+                status.Message = $"{status.Message} {unreachable.Message}".TrimStart();
         }
 
-        if (observation.AuthorityLoss is { } loss)
-            Add(AuthorityLost, loss.Reason, loss.Message);
-        else if (observation.AuthorityRotation is null && Find(layout.Cluster.Status, AuthorityLost) is { } last)
-            Add(AuthorityLost, last.Reason, last.Message); // the CA could not be read
+        if (AssessAuthority(layout, observation) is { } loss)
+            Add(AuthorityLost, Assessment.True(loss.Reason, loss.Message));
+
         status.Conditions =
             ConditionList.Replace(status.Conditions, each => each.Type is MemberUnreachable or AuthorityLost, own);
 
-        void Add(string type, string reason, string message) => own.Add(StatusWriter.Condition(
+        void Add(string type, Assessment assessment) => own.Add(StatusWriter.Condition(
             layout.Cluster.Status?.Conditions,
             type,
-            Assessment.True(reason, message),
+            assessment,
             observation.Observed.Now.UtcDateTime,
             layout.Cluster.Generation() ?? 0));
     }
 
-    /// <summary>Publishes the conditions that are new or have a new reason. Connection failures other than TLS errors
-    /// accompany every crash, so they are only logged.</summary>
+    /// <summary>Publishes an event for each of the two conditions that is new or has a new reason. Every crash of a
+    /// member causes failed connections, so a failed connection is only logged unless it is a TLS error.</summary>
     public static void Publish(KvClusterStatus? before, V1KvCluster written, IClusterEvents events)
     {
         foreach (string type in (string[])[MemberUnreachable, AuthorityLost])
         {
-            if (Find(written.Status, type) is not { } now || Find(before, type)?.Reason == now.Reason)
+            V1Condition? condition = StoredConditions.Find(written.Status, type);
+            if (condition is null || StoredConditions.Find(before, type)?.Reason == condition.Reason)
                 continue;
-            if (type == AuthorityLost || now.Reason == ConnectionFailure.TlsError)
-                events.Publish(written, isWarning: true, type, now.Message);
+            if (type == AuthorityLost || condition.Reason == ConnectionFailure.TlsError)
+                events.Publish(written, isWarning: true, type, condition.Message);
             else
-                events.LogStep(written, type, now.Message);
+                events.LogStep(written, type, condition.Message);
         }
     }
 
     internal static bool IsProblem(ConnectionFailure failure, V1ContainerStatus? node, bool isAdvancing, DateTime now)
     {
-        // The container's state explains the problem better than the failed connection does.
+        // If the member's container is not running, the container's state explains the problem better than the failed
+        // connection does.
         if (node?.State?.Running is not { } running)
             return false;
         if (node.Ready || failure.Reason == ConnectionFailure.TlsError)
@@ -83,8 +78,36 @@ public static class AccessConditions
         return !isLoading && now - running.StartedAt > StartTime;
     }
 
-    private static V1Condition? Find(KvClusterStatus? status, string type) =>
-        status?.Conditions?.FirstOrDefault(each => each.Type == type);
+    /// <summary>Describes the failed connections to members that should respond; null if there are none. A TLS error
+    /// comes first, and so becomes the reason.</summary>
+    private static Assessment? AssessConnections(Observation observation)
+    {
+        (string Member, ConnectionFailure Cause)[] failures =
+        [
+            .. observation.ConnectionFailures
+                .Where(each => IsExpectedToRespond(each.Key, each.Value, observation))
+                .OrderBy(each => each.Value.Reason != ConnectionFailure.TlsError)
+                .ThenBy(each => each.Key, StringComparer.Ordinal)
+                .Select(each => (each.Key, each.Value)),
+        ];
+        if (failures.Length == 0)
+            return null;
+
+        IEnumerable<string> sentences = failures.GroupBy(each => each.Cause.Text, each => each.Member)
+            .Select(group => $"The operator cannot reach {string.Join(", ", group)}. {group.Key}");
+        return Assessment.True(failures[0].Cause.Reason, string.Join(' ', sentences));
+    }
+
+    /// <summary>Describes the recent loss of the cluster's CA; null if there was none. If this pass could not read the
+    /// CA, the stored condition is repeated.</summary>
+    private static Assessment? AssessAuthority(ClusterLayout layout, Observation observation)
+    {
+        bool hasReadAuthority = observation.AuthorityLoss is not null || observation.AuthorityRotation is not null;
+        if (hasReadAuthority)
+            return observation.AuthorityLoss;
+        V1Condition? stored = StoredConditions.Find(layout.Cluster.Status, AuthorityLost);
+        return stored is null ? null : StoredConditions.ToAssessment(stored);
+    }
 
     private static bool IsExpectedToRespond(string member, ConnectionFailure failure, Observation observation)
     {

@@ -1,10 +1,11 @@
 using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Planning;
 using Kv.Operator.Clusters.Planning.Context;
 
 namespace Kv.Operator.Clusters.Recording;
 
-/// <summary>Notices when the adoption of an etcd cluster stops advancing. Progress is counted in members that have
-/// joined or left, so a step that is retried again and again counts as a wait too.</summary>
+/// <summary>Notices when the adoption of an etcd cluster stops advancing. Only a member that has finished joining or
+/// leaving counts as progress, so an action that is retried again and again is noticed too.</summary>
 public sealed class AdoptionProgress
 {
     private static readonly TimeSpan ReportAfter = TimeSpan.FromMinutes(1);
@@ -12,11 +13,11 @@ public sealed class AdoptionProgress
     private (int Ours, int Theirs) _members;
     private DateTimeOffset? _since;
 
-    /// <summary>The error of the last action, if a member refused it.</summary>
+    /// <summary>The error of the last action if a member has refused that action; otherwise null.</summary>
     public string? Refusal { get; set; }
 
-    /// <summary>Returns the reason for the delay if the adoption has not advanced for a minute; otherwise null.
-    /// </summary>
+    /// <summary>Notes the progress of the adoption in this pass. Returns a message that explains the delay if the
+    /// adoption has not advanced for a minute; otherwise null.</summary>
     public string? Observe(PlanContext context, Step step)
     {
         if (!context.IsAdopting || step.Action is ClusterAction.Nothing or ClusterAction.Blocked)
@@ -27,10 +28,14 @@ public sealed class AdoptionProgress
 
         (int, int) members = (context.Ready.Count(), context.Others.Count());
         if (_since is null || members != _members)
-            (_since, _members, Refusal) = (context.Now, members, null);
+        {
+            _since = context.Now;
+            _members = members;
+            Refusal = null;
+        }
         if (context.Now - _since < ReportAfter)
             return null;
         string refusal = Refusal is null ? "" : $" The last request failed: {Refusal}";
-        return $"No member has finished joining or leaving for over a minute. {step.Message}{refusal}";
+        return $"No member has finished joining or leaving for over a minute. {step.Describe()}{refusal}";
     }
 }

@@ -5,7 +5,8 @@ using Kv.Operator.Clusters.Planning.Context;
 
 namespace Kv.Operator.Clusters.Recording;
 
-/// <summary>Builds the adoption status: its progress and the remaining original members.</summary>
+/// <summary>Builds status.adoption, which shows how far the adoption of an etcd cluster has come, and which of etcd's
+/// members remain.</summary>
 internal static class AdoptionReport
 {
     public const string Joining = "Joining";
@@ -17,6 +18,7 @@ internal static class AdoptionReport
         if (!context.Desired.Adopts)
             return null;
 
+        // Without a member list, the operator cannot tell which of etcd's members remain, so it keeps the last list.
         bool isListed = context.Observed.Members is not null;
         return new KvAdoptionStatus
         {
@@ -42,12 +44,19 @@ internal static class AdoptionReport
         };
     }
 
+    private static string RoleOf(PlanContext context, MemberEntry entry)
+    {
+        if (entry.IsLearner)
+            return "Learner";
+        return entry.Id == context.LeaderId ? "Leader" : "Voter";
+    }
+
     private static KvForeignMemberStatus Describe(PlanContext context, MemberEntry entry) => new()
     {
         Id = RecordConverter.FormatId(entry.Id),
         Name = entry.PublishedName,
         PeerUrl = entry.PeerUrl,
-        Role = entry.IsLearner ? "Learner" : entry.Id == context.LeaderId ? "Leader" : "Voter",
+        Role = RoleOf(context, entry),
         Healthy = context.IsHealthy(entry),
         Version = context.AnswerOf(entry)?.Version,
     };

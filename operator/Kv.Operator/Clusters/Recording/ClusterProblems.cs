@@ -1,43 +1,53 @@
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Planning;
 using Kv.Operator.Clusters.Planning.Context;
 using Kv.Operator.Clusters.Planning.Rules;
 using Kv.Operator.Sites.Planning;
 
 namespace Kv.Operator.Clusters.Recording;
 
-/// <summary>Derives all that is wrong with a cluster from what a pass has seen. The plan stops at the first rule that
-/// has an action, so its step alone would hide the rest.</summary>
+/// <summary>Lists every problem of a cluster that a pass has seen. The plan stops at the first rule that has an action,
+/// so the planned step alone would hide the other problems.</summary>
 internal static class ClusterProblems
 {
-    /// <summary>These cost data or writes, so they come first, in this order.</summary>
+    /// <summary>The reasons of the problems that lose data or stop writes. The status lists these problems first, in
+    /// this order.</summary>
     private static readonly string[] Worst =
     [
         nameof(BlockReason.DataLost), nameof(BlockReason.Corrupt), nameof(BlockReason.QuorumLost),
         nameof(BlockReason.Replaced), nameof(BlockReason.StoreFull), nameof(BlockReason.Sealed),
     ];
 
-    /// <summary>What blocks the step comes first. That one is the reason of Degraded, for which scripts wait.</summary>
+    /// <summary>Returns all problems. A problem that blocks the step comes first, because the first problem becomes the
+    /// reason of the condition Degraded, and scripts wait for that reason.</summary>
     public static Assessment[] Of(PlanContext context, Step step)
     {
-        IEnumerable<Assessment> all = From(step.Action, step.Beside)
+        IEnumerable<Assessment> all = From(step.Action, step.OtherProblem)
             .Concat(OfMembers(context, step))
             .Concat(OfLaterRules(context))
             .Concat(step.AdoptionDelay is { } delay ? [Assessment.Problem("AdoptionDelayed", delay)] : []);
         return [.. all.Distinct()];
     }
 
-    /// <summary>The list for the status, the worst first.</summary>
-    public static KvProblem[]? Rank(Assessment[] problems) => problems.Length == 0 ? null :
-    [
-        .. problems.OrderBy(RankOf).Take(KvProblem.CountMax)
-            .Select(each => new KvProblem { Reason = each.Reason, Message = each.Message }),
-    ];
+    /// <summary>Returns the list for status.problems, with the worst problem first; null if there are no problems.
+    /// </summary>
+    public static KvProblem[]? Rank(Assessment[] problems)
+    {
+        if (problems.Length == 0)
+            return null;
+        return
+        [
+            .. problems.OrderBy(RankOf).Take(KvProblem.CountMax)
+                .Select(each => new KvProblem { Reason = each.Reason, Message = each.Message }),
+        ];
+    }
 
     private static int RankOf(Assessment problem) =>
         Worst.Contains(problem.Reason) ? Array.IndexOf(Worst, problem.Reason) : Worst.Length;
 
-    // An invalid spec harms no member. It has the condition SpecValid.
+    /// <summary>Converts the blocked actions among the given ones to problems. An invalid spec is left out, because it
+    /// harms no member and has its own condition, SpecValid.</summary>
     private static IEnumerable<Assessment> From(params ClusterAction?[] actions) => actions
         .OfType<ClusterAction.Blocked>()
         .Where(blocked => blocked.BlockReason != BlockReason.InvalidSpec)
@@ -54,9 +64,10 @@ internal static class ClusterProblems
             }
         }
 
-        // Members that sleep, or that the operator cannot ask, are not known to be down.
+        // A member that does not answer is reported as down only if it should run and the operator can ask it.
+        // Hibernation, a denied login and missing certificates all explain a missing answer.
         bool lacksCertificates = context.Observed is { AreCertificatesReady: false, Members: null };
-        if (StatusReport.SleepOf(context) is null && !step.IsLockedOut && !lacksCertificates)
+        if (StatusReport.HibernationPhaseOf(context) is null && !step.IsLockedOut && !lacksCertificates)
         {
             foreach (MemberContext member in context.Ready.Where(IsSilent))
             {
@@ -72,14 +83,16 @@ internal static class ClusterProblems
         }
     }
 
+    /// <summary>Whether a member is unhealthy although its pod shows no problem that would explain why.</summary>
     private static bool IsSilent(MemberContext member) =>
         !member.IsHealthy && member.Pod is not { Problem: not PodProblem.None };
 
-    /// <summary>What the rules that only report would say if the plan reached them.</summary>
+    /// <summary>Returns the problems that later rules of the plan would report if an earlier rule had not chosen the
+    /// action.</summary>
     private static IEnumerable<Assessment> OfLaterRules(PlanContext context)
     {
         bool isMeantToServe = context is { HasFormed: true, Desired: { IsDeleting: false, Problem: null } } &&
-            StatusReport.SleepOf(context) is null;
+            StatusReport.HibernationPhaseOf(context) is null;
         if (!isMeantToServe)
         {
             return From(

@@ -2,13 +2,14 @@ using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Planning;
 using Kv.Operator.Clusters.Planning.Context;
 using Kv.Operator.Clusters.Status;
 
 namespace Kv.Operator.Clusters.Recording;
 
-/// <summary>Builds a cluster's conditions. Their types and reasons are documented in docs/troubleshooting.md. Users
-/// alert on them; do not change them.</summary>
+/// <summary>Builds the conditions that the cluster's controller owns. Their types and reasons are documented in
+/// docs/troubleshooting.md, and must not change, because users alert on them.</summary>
 public static class Conditions
 {
     public const string Hibernated = nameof(Hibernated);
@@ -27,71 +28,96 @@ public static class Conditions
         ClusterLayout layout, PlanContext context, Step step, Assessment exposure, KvClusterStatus status)
     {
         var writer = new Writer(layout.Cluster.Generation() ?? 0, context.Now, status.Conditions ?? []);
-        var blocked = step.Action as ClusterAction.Blocked;
-        bool isDone = step.Action is ClusterAction.Nothing && !context.Desired.IsPaused;
-
-        string? problem = context.Desired.Refusal ?? context.Desired.Problem;
-        writer.Set("SpecValid", problem is null, problem is null ? "Valid" : "InvalidSpec", problem ?? "");
-        writer.Set("Paused", context.Desired.IsPaused, context.Desired.IsPaused ? "Paused" : "NotPaused", "");
-        Available(writer, context, step);
-        string reason = blocked?.BlockReason.ToString() ?? step.Reason.ToString();
-
-        // A sleeping cluster or a standby is not ready, but Helm and Flux must not wait for it.
-        if (step is not { Reason: ProgressReason.Hibernated or ProgressReason.Standby, Action: ClusterAction.Nothing })
-            writer.Set("Ready", isDone, isDone ? AllAsWanted : reason, isDone ? "" : step.Message);
-        bool isMoving = !isDone && blocked is null && !context.Desired.IsPaused;
-        writer.Set("Progressing", isMoving, reason, step.Message);
-        Degraded(writer, ClusterProblems.Of(context, step), status);
+        SetSpecConditions(writer, context.Desired);
+        SetAvailable(writer, context, step);
+        SetReadyAndProgressing(writer, context.Desired, step);
+        SetDegraded(writer, ClusterProblems.Of(context, step), status);
         writer.Set("MembersUpdated", RolloutProgress.Of(context));
         writer.Set("StorageReady", StorageProblems.Assess(context, status.Members ?? []));
-        Adoption(writer, context);
-        Sleep(writer, context);
-        Protection(writer, step.IsProtected);
-        if (FaultTolerance.Of(context, status) is { } tolerance)
+        SetAdopted(writer, context);
+        SetHibernated(writer, context);
+        SetDeletionProtected(writer, step.IsProtected);
+        if (FaultTolerance.Of(context, StoredFaultTolerance.Read(status)) is { } tolerance)
             writer.Set(FaultTolerance.ConditionType, tolerance);
         if (LeaderPlace.Of(context, layout.Cluster.Spec.PreferredLeaderZones) is { } place)
             writer.Set(LeaderPlace.ConditionType, place);
         writer.Set(Exposure.ConditionType, exposure);
+
         status.Conditions = ConditionList.Replace(
             status.Conditions,
             condition => OwnTypes.Contains(condition.Type),
             KstatusConditions.Adapt(writer.Written, step, status.Conditions, context.Now));
     }
 
-    private static void Available(Writer writer, PlanContext context, Step step)
+    private static void SetSpecConditions(Writer writer, DesiredCluster desired)
+    {
+        string? problem = desired.Refusal ?? desired.Problem;
+        writer.Set(
+            "SpecValid", problem is null ? Assessment.True("Valid", "") : Assessment.False("InvalidSpec", problem));
+        writer.Set("Paused", desired.IsPaused, desired.IsPaused ? "Paused" : "NotPaused", "");
+    }
+
+    private static void SetReadyAndProgressing(Writer writer, DesiredCluster desired, Step step)
+    {
+        var blocked = step.Action as ClusterAction.Blocked;
+        string reason = blocked?.BlockReason.ToString() ?? step.Reason.ToString();
+        bool hasNothingToDo = step.Action is ClusterAction.Nothing;
+        bool isReady = hasNothingToDo && !desired.IsPaused;
+
+        // A hibernated cluster and a standby get no condition Ready. They are not ready, but Helm and Flux would wait
+        // for them if the condition were false.
+        bool isIdleOnPurpose = hasNothingToDo && step.Reason is ProgressReason.Hibernated or ProgressReason.Standby;
+        if (!isIdleOnPurpose)
+            writer.Set("Ready", isReady ? Assessment.True(AllAsWanted, "") : Assessment.False(reason, step.Describe()));
+
+        bool isProgressing = !hasNothingToDo && blocked is null && !desired.IsPaused;
+        writer.Set("Progressing", isProgressing, reason, step.Describe());
+    }
+
+    private static void SetAvailable(Writer writer, PlanContext context, Step step)
     {
         Quorum quorum = context.Quorum;
         if (quorum.Holds || (step.IsLockedOut && context.HasFormed))
         {
-            // The message has no counts, so that membership changes do not rewrite a condition that stays true.
+            // The message does not count the voters, so that a change of the membership does not rewrite a condition
+            // that stays true.
             writer.Set("Available", true, "QuorumServes", "A quorum of voters is healthy.");
             return;
         }
 
-        // A cluster being recovered from a snapshot was available before, so report an outage rather than Forming.
-        string reason = !context.HasFormed && context.Observed.Record.Recovery is null
-            ? step.IsStandby ? Standby : "Forming"
-            : step.Action is ClusterAction.Blocked { BlockReason: BlockReason.DataLost } ? "DataLost"
-            : StatusReport.SleepOf(context) is not null ? Hibernated : "QuorumLost";
-        writer.Set("Available", false, reason, step.Message);
+        writer.Set("Available", false, ReasonForUnavailability(context, step), step.Describe());
     }
 
-    private static void Sleep(Writer writer, PlanContext context)
+    private static string ReasonForUnavailability(PlanContext context, Step step)
+    {
+        // A cluster that is being recovered from a snapshot was available before, so it reports an outage and not
+        // Forming.
+        bool hasNeverServed = !context.HasFormed && context.Observed.Record.Recovery is null;
+        if (hasNeverServed)
+            return step.IsStandby ? Standby : "Forming";
+        if (step.Action is ClusterAction.Blocked { BlockReason: BlockReason.DataLost })
+            return "DataLost";
+        return StatusReport.HibernationPhaseOf(context) is null ? "QuorumLost" : Hibernated;
+    }
+
+    private static void SetHibernated(Writer writer, PlanContext context)
     {
         if (context.Observed.Record.Hibernation is { } sleep)
             writer.Set(Hibernated, sleep.Step == HibernationStep.Asleep, sleep.Step.ToString(), "");
     }
 
-    private static void Protection(Writer writer, bool? isEnforced)
+    private static void SetDeletionProtected(Writer writer, bool? isEnforced)
     {
         const string Missing =
             "The API server would delete this cluster. It needs Kubernetes 1.30 or later, and the admission " +
             "policies of the operator's chart.";
-        if (isEnforced is { } on)
-            writer.Set(DeletionProtection.ConditionType, on, on ? "Enforced" : "PolicyMissing", on ? "" : Missing);
+        if (isEnforced == true)
+            writer.Set(DeletionProtection.ConditionType, Assessment.True("Enforced", ""));
+        else if (isEnforced == false)
+            writer.Set(DeletionProtection.ConditionType, Assessment.False("PolicyMissing", Missing));
     }
 
-    private static void Degraded(Writer writer, Assessment[] problems, KvClusterStatus status)
+    private static void SetDegraded(Writer writer, Assessment[] problems, KvClusterStatus status)
     {
         status.Problems = ClusterProblems.Rank(problems);
         if (problems is [var first, ..])
@@ -100,7 +126,7 @@ public static class Conditions
             writer.Set("Degraded", false, "AllMembersServe", "");
     }
 
-    private static void Adoption(Writer writer, PlanContext context)
+    private static void SetAdopted(Writer writer, PlanContext context)
     {
         if (!context.Desired.Adopts)
             return;

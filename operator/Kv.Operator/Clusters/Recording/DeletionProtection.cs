@@ -17,15 +17,23 @@ public sealed class DeletionProtection
 
     private (bool IsEnforced, DateTimeOffset At)? _known;
 
-    /// <returns>Null if the cluster asks for no protection.</returns>
+    /// <summary>Whether the API server would refuse to delete the cluster. A recent answer is reused.</summary>
+    /// <returns>Null if the cluster's spec asks for no protection.</returns>
     public async Task<bool?> CheckAsync(
         IKubernetesClient client, V1KvCluster cluster, DateTimeOffset now, CancellationToken cancellationToken)
     {
         if (cluster.Spec.DeletionProtection != true)
+        {
             _known = null;
-        else if (_known is not var (isEnforced, at) || now - at >= (isEnforced ? WhileEnforced : WhileMissing))
-            _known = (await IsRejectedAsync(client, cluster, cancellationToken), now);
-        return _known?.IsEnforced;
+            return null;
+        }
+
+        if (_known is { } known && now - known.At < (known.IsEnforced ? WhileEnforced : WhileMissing))
+            return known.IsEnforced;
+
+        bool isEnforced = await IsRejectedAsync(client, cluster, cancellationToken);
+        _known = (isEnforced, now);
+        return isEnforced;
     }
 
     private static async Task<bool> IsRejectedAsync(

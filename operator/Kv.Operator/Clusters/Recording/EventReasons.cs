@@ -3,8 +3,8 @@ using Kv.Operator.Clusters.Model;
 
 namespace Kv.Operator.Clusters.Recording;
 
-/// <summary>The reasons of a cluster's events. Users filter by them, so they must survive the renaming of a
-/// type.</summary>
+/// <summary>The reasons of a cluster's events. Users filter events by these reasons, so each reason is spelled out
+/// here, and stays the same when the type of its action is renamed.</summary>
 public static class EventReasons
 {
     public const string AdoptObjects = "AdoptObjects";
@@ -13,11 +13,16 @@ public static class EventReasons
     public const string Open = "Open";
     public const string RotateAuthority = "RotateAuthority";
 
-    /// <summary>Whether an action only carries out a decision that has its own event.</summary>
-    public static bool IsRoutine(ClusterAction action) => action
-        is ClusterAction.AddFinalizer or ClusterAction.CreateVolume or ClusterAction.MarkVolume
-        or ClusterAction.OpenToClients or ClusterAction.EnterPhase { IsEndOfJoining: true }
-        or ClusterAction.CreatePod { Start: PodStart.FormCluster or PodStart.JoinCluster };
+    /// <summary>Whether an action only carries out a decision that has already had its own event. Such an action is
+    /// logged, but gets no Kubernetes event.</summary>
+    public static bool IsRoutine(ClusterAction action) => action switch
+    {
+        ClusterAction.AddFinalizer or ClusterAction.OpenToClients => true,
+        ClusterAction.CreateVolume or ClusterAction.MarkVolume => true,
+        ClusterAction.EnterPhase enter => enter.IsEndOfJoining,
+        ClusterAction.CreatePod create => create.Start is PodStart.FormCluster or PodStart.JoinCluster,
+        _ => false,
+    };
 
     public static string Of(ClusterAction action) => action switch
     {

@@ -12,7 +12,8 @@ internal static class EventText
         _ => action.Why,
     };
 
-    /// <summary>Null if the action's reason already says what happens.</summary>
+    /// <summary>Returns a sentence that says what the action does to which object. Returns null if the action's own
+    /// explanation (<see cref="ClusterAction.Why"/>) already says that.</summary>
     private static string? SummaryOf(ClusterAction action) => action switch
     {
         ClusterAction.Join join => $"Adding member {join.Member}",

@@ -3,12 +3,14 @@ using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Observing.Readers;
+using Kv.Operator.Clusters.Status;
 using Kv.Operator.Resources.MemberPods;
 
 namespace Kv.Operator.Clusters.Recording;
 
-/// <summary>The <c>Open</c> condition: whether a caller can reach the data without the right credentials. A
-/// requirement counts only when all pods run with it. The reasons are documented in docs/security.md.</summary>
+/// <summary>Computes the condition Open, which says whether a caller can reach the data without the right credentials.
+/// A setting that requires credentials counts only when all pods run with it. The reasons are documented in
+/// docs/security.md.</summary>
 public static class Exposure
 {
     public const string ConditionType = "Open";
@@ -37,31 +39,55 @@ public static class Exposure
             .. observation.Pods.Where(
                 pod => pod.GetAnnotation(Names.ClusterUid) == layout.Uid && pod.GetAnnotation(Names.Inspects) is null),
         ];
+        bool checksCertificates = RequiresClientCertificates(layout, pods);
+
+        // While no member answers, the operator cannot tell whether authentication is on. An outage must not cause a
+        // warning, so the last assessment stays in that case.
+        bool isUnknown = !checksCertificates && observation.IsAuthEnabled is null;
+        if (isUnknown && LastAssessmentOfThisSpec(layout.Cluster) is { } last)
+            return last;
+
         NetworkPolicySpec? policy = layout.Spec.NetworkPolicy is { Enabled: true } enabled ? enabled : null;
-        bool RefusesPlainText(TlsPort port) => layout.TlsState.Of(port).Mode == TlsMode.Tls &&
-            pods.All(pod => MemberPod.ModeOf(pod, port) is null or TlsMode.Tls);
-        bool checksCertificates =
-            layout.Tls?.Client is { RequireClientCertificate: true } && RefusesPlainText(TlsPort.Client) &&
-            pods.All(pod => MemberPod.HasFlag(pod, NodeFlags.RequireClientCertificate));
-
-        // An outage says nothing about authentication, and must not cause a warning.
-        V1Condition? before = layout.Cluster.Status?.Conditions?.FirstOrDefault(each => each.Type == ConditionType);
-        if (!checksCertificates && observation.IsAuthEnabled is null && before is not null &&
-            before.ObservedGeneration == layout.Cluster.Generation())
-        {
-            return Assessment.Of(before.Status == "True", before.Reason ?? "", before.Message ?? "");
-        }
-
         bool checksClients = checksCertificates || observation.IsAuthEnabled == true;
         if (!checksClients && policy?.ClientsFrom is null)
             return ClientPortOpen;
-        if (!RefusesPlainText(TlsPort.Peer))
+        if (!RefusesPlainText(layout, pods, TlsPort.Peer))
             return policy is null ? PeerPortOpen : NetworkPolicyOnly;
         if (AdviceForPeers(layout, pods) is { } advice)
             return Assessment.True("PeerPortShared", $"The peer port accepts any certificate from its CA. {advice}");
         return checksClients ? CredentialsRequired : NetworkPolicyOnly;
     }
 
+    /// <summary>Publishes a warning if the status that was just written is the first to say that the cluster is open.
+    /// </summary>
+    internal static void Publish(KvClusterStatus? before, V1KvCluster written, IClusterEvents events)
+    {
+        bool wasOpen = StoredConditions.Find(before, ConditionType)?.Status == "True";
+        if (!wasOpen && StoredConditions.Find(written.Status, ConditionType) is { Status: "True" } open)
+            events.Publish(written, isWarning: true, EventReasons.Open, open.Message);
+    }
+
+    private static Assessment? LastAssessmentOfThisSpec(V1KvCluster cluster)
+    {
+        V1Condition? stored = StoredConditions.Find(cluster.Status, ConditionType);
+        if (stored is null || stored.ObservedGeneration != cluster.Generation())
+            return null;
+        return StoredConditions.ToAssessment(stored);
+    }
+
+    private static bool RequiresClientCertificates(ClusterLayout layout, V1Pod[] pods) =>
+        layout.Tls?.Client is { RequireClientCertificate: true } &&
+        RefusesPlainText(layout, pods, TlsPort.Client) &&
+        pods.All(pod => MemberPod.HasFlag(pod, NodeFlags.RequireClientCertificate));
+
+    private static bool RefusesPlainText(ClusterLayout layout, V1Pod[] pods, TlsPort port)
+    {
+        return layout.TlsState.Of(port).Mode == TlsMode.Tls &&
+            pods.All(pod => MemberPod.ModeOf(pod, port) is null or TlsMode.Tls);
+    }
+
+    /// <summary>Returns what to do if the peer port accepts every certificate that its CA has signed. Returns null if
+    /// all members accept only the certificates of their peers.</summary>
     private static string? AdviceForPeers(ClusterLayout layout, V1Pod[] pods)
     {
         if (PeerAdmission.AdmitsUnknownEtcds(layout))

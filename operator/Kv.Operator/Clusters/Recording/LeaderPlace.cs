@@ -3,13 +3,13 @@ using Kv.Operator.Clusters.Planning.Context;
 
 namespace Kv.Operator.Clusters.Recording;
 
-/// <summary>The <c>LeaderPreferred</c> condition: whether the leader runs in one of <c>spec.preferredLeaderZones</c>.
-/// It does not affect <c>Ready</c>.</summary>
+/// <summary>Computes the condition LeaderPreferred, which says whether the leader runs in one of
+/// spec.preferredLeaderZones. This condition does not affect Ready.</summary>
 public static class LeaderPlace
 {
     public const string ConditionType = "LeaderPreferred";
 
-    /// <returns>Null without preferred zones, or without a leader among the members.</returns>
+    /// <returns>Null if the spec names no preferred zones, or if none of the operator's members leads.</returns>
     public static Assessment? Of(PlanContext context, IList<string>? zones)
     {
         if (zones is not { Count: > 0 } || context.Members.FirstOrDefault(each => each.IsLeader) is not { } leader)
@@ -27,7 +27,11 @@ public static class LeaderPlace
 
         if (!preferred.Any(each => each.IsHealthy))
             return Not("PreferredMemberDown", "no member in a preferred zone is healthy");
-        return leader.Answer is { IsPreferred: null } || preferred.All(each => each.Answer?.IsPreferred is null)
+
+        // A member whose release knows no preferences answers without saying whether it is preferred.
+        bool isLeaderTooOld = leader.Answer is { IsPreferred: null };
+        bool areCandidatesTooOld = preferred.All(each => each.Answer?.IsPreferred is null);
+        return isLeaderTooOld || areCandidatesTooOld
             ? Not("OlderRelease", "priorities need kv-node 10.4.0 or later")
             : Not("AwaitingHandover", "it has not handed over yet. If that lasts, its log gives the reason");
 

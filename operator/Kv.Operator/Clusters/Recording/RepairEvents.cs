@@ -2,7 +2,8 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Clusters.Recording;
 
-/// <summary>Publishes one event for each repair that a member has made by itself, or cannot make.</summary>
+/// <summary>Publishes one warning when a member reports a damaged file that it cannot repair, and one when a member has
+/// repaired its own database or log.</summary>
 internal static class RepairEvents
 {
     public static void Publish(KvClusterStatus? before, V1KvCluster written, IClusterEvents events)

@@ -4,8 +4,8 @@ using Kv.Operator.Clusters.Planning.Rules;
 
 namespace Kv.Operator.Clusters.Recording;
 
-/// <summary>Says in the condition MembersUpdated who lacks the spec's settings, and which safeguard holds them back.
-/// </summary>
+/// <summary>Computes the condition MembersUpdated, which names the members that do not run the spec's settings yet, and
+/// the safeguard that holds their rollout back.</summary>
 internal static class RolloutProgress
 {
     public static Assessment Of(PlanContext context)
@@ -24,15 +24,17 @@ internal static class RolloutProgress
         return Assessment.False("Outdated", HoldOf(context) is { } hold ? $"{text} The rollout waits {hold}." : text);
     }
 
-    /// <summary>Whether it last served with other settings, and is still without a working pod that has the new ones.
-    /// </summary>
+    /// <summary>Whether a member is in the middle of its update: it has last served with other settings, and does not
+    /// have a healthy pod with the new settings yet. A member of a hibernated cluster does not count.</summary>
     private static bool IsOnItsWay(PlanContext context, MemberContext member)
     {
-        if (member is { IsUpdated: true, IsHealthy: true } || StatusReport.SleepOf(context) is not null)
+        if (member is { IsUpdated: true, IsHealthy: true } || StatusReport.HibernationPhaseOf(context) is not null)
             return false;
         return member.Record.Served.Length > 0 && member.Record.Served != context.Desired.Template;
     }
 
+    /// <summary>Returns the words that complete the sentence "The rollout waits"; null if nothing holds the rollout
+    /// back.</summary>
     private static string? HoldOf(PlanContext context)
     {
         if (context.Desired.IsPaused)
@@ -44,7 +46,8 @@ internal static class RolloutProgress
         if (context.IsRolloutDeferred)
             return $"for the rollout window at {context.Desired.NextWindow:u}";
 
-        // A member that the rollout itself has restarted is no hold.
+        // Only an outdated member whose pod is not terminating counts here, because a member that the rollout itself
+        // has restarted is expected to be down for a while.
         MemberContext? down = context.Ready.FirstOrDefault(
             member => member is { IsHealthy: false, IsOutdated: true, Pod.IsTerminating: false });
         if (down is not null)

@@ -10,9 +10,9 @@ internal static class StorageProblems
 {
     private const string LowMemory = "LowMemory";
 
-    /// <summary>Builds the condition. A low memory request changes its reason and its message, but leaves it true.
-    /// Many clusters have outgrown the default request and serve well, and a false condition would fail the scripts
-    /// that wait for it.</summary>
+    /// <summary>Computes the condition StorageReady. A memory request that is too low changes the condition's reason
+    /// and message, but leaves the condition true. Many clusters have outgrown the default request and serve well, and
+    /// a false condition would fail the scripts that wait for it.</summary>
     public static Assessment Assess(PlanContext context, IList<KvMemberStatus> lines)
     {
         Assessment[] failures = [.. FindFailures(context, lines)];
@@ -24,9 +24,10 @@ internal static class StorageProblems
         return Assessment.Of(failures is [], all[0].Reason, message);
     }
 
-    /// <summary>Finds what makes the condition false, the most urgent problem first.</summary>
-    /// <param name="lines">The members' status. Its sizes ignore small changes and outlast a restart, so the warnings
-    /// do not flap.</param>
+    /// <summary>Finds the problems that make the condition StorageReady false, with the most urgent problem first.
+    /// </summary>
+    /// <param name="lines">The members' entries in the status. Their database sizes ignore small changes and outlast a
+    /// member's restart, so the warnings do not come and go.</param>
     private static IEnumerable<Assessment> FindFailures(PlanContext context, IList<KvMemberStatus> lines)
     {
         if (OfVolumes(context) is { } problem)
@@ -51,7 +52,8 @@ internal static class StorageProblems
         }
     }
 
-    /// <summary>The kubelet counts the active page cache as used memory, and the page cache holds the data.</summary>
+    /// <summary>Returns a problem if a member's memory request is too low for the data. The data is held in the page
+    /// cache, which the kubelet counts as used memory, so the kubelet may evict such a member.</summary>
     private static IEnumerable<Assessment> FindLowRequest(PlanContext context, IList<KvMemberStatus> lines)
     {
         long data = lines.Max(line => line.DbSizeInUse) ?? 0;
@@ -66,8 +68,9 @@ internal static class StorageProblems
             "1.25 times the data.");
     }
 
-    /// <summary>Kubernetes uses the limit if a pod has no request. A pod that has neither is compared with the
-    /// default request, so that a cluster with little data gets no warning.</summary>
+    /// <summary>Returns the memory request with which the size of the data is compared. Kubernetes uses a pod's limit
+    /// as its request if the pod has no request. A pod that has neither is compared with the operator's default
+    /// request, so that a cluster with little data gets no warning.</summary>
     private static long RequestToCompare(ObservedPod pod) => pod switch
     {
         { MemoryRequestBytes: > 0 } => pod.MemoryRequestBytes,

@@ -8,7 +8,8 @@ using Kv.Operator.Resources.MemberPods;
 
 namespace Kv.Operator.Clusters.Recording;
 
-/// <summary>Builds status.tls.</summary>
+/// <summary>Builds status.tls, which records the TLS mode and the settings that are in force on the client port and the
+/// peer port.</summary>
 internal static class TlsReport
 {
     public static KvTlsStatus? Make(ClusterLayout layout, PlanContext context, IReadOnlyList<V1Pod> pods)
@@ -17,7 +18,8 @@ internal static class TlsReport
             return null;
         TlsSpec settings = KubernetesJson.Clone(TlsInForce.Settings(layout.Cluster, record) ?? new TlsSpec());
 
-        // If spec.tls was removed before the status recorded its settings, recover them from the running pods.
+        // If spec.tls was removed before the status had recorded its settings, the settings are read from the running
+        // pods.
         if (record.Client.HasCertificates)
         {
             settings.Client ??= new ClientTlsSpec

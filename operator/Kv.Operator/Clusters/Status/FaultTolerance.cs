@@ -1,13 +1,12 @@
-using k8s.Models;
-using Kv.Operator.Api;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Planning.Context;
 using Kv.Operator.Clusters.Planning.Rules;
 
 namespace Kv.Operator.Clusters.Status;
 
-/// <summary>The <c>FaultTolerant</c> condition: whether the voters are placed so that the quorum survives the loss of
-/// any one node or zone. It does not affect <c>Ready</c>, because a small Kubernetes cannot meet it.</summary>
+/// <summary>Computes the condition FaultTolerant, which says whether the voters are placed so that the quorum survives
+/// the loss of any one node or zone. This condition does not affect Ready, because a Kubernetes cluster with few nodes
+/// cannot meet it.</summary>
 public static class FaultTolerance
 {
     public const string ConditionType = "FaultTolerant";
@@ -17,8 +16,9 @@ public static class FaultTolerance
     /// <summary>Whether too many voters share a node or zone, so that moving a member could help.</summary>
     internal static bool IsCrowded(Assessment? tolerance) => tolerance is { IsTrue: false, Reason: not TooFewMembers };
 
-    /// <returns>Null if the placement is not known.</returns>
-    public static Assessment? Of(PlanContext context, KvClusterStatus? before)
+    /// <returns>Null if the cluster has not formed, is being adopted, or has a voter whose place has never been known.
+    /// </returns>
+    internal static Assessment? Of(PlanContext context, StoredFaultTolerance stored)
     {
         if (!context.HasFormed || context.IsAdopting)
             return null;
@@ -31,22 +31,21 @@ public static class FaultTolerance
             return Crowded(context, "SharedNode", $"the node {node.Key}", node);
         if (FindCrowd(voters, place => place.Zone) is { } zone)
         {
-            bool isOnly = voters.All(member => member.Place is not { } place || place.Zone == zone.Key);
-            return Crowded(context, isOnly ? "SingleZone" : "SharedZone", $"the zone {zone.Key}", zone);
+            bool isOnlyZone = voters.All(member => member.Place is not { } place || place.Zone == zone.Key);
+            return Crowded(context, isOnlyZone ? "SingleZone" : "SharedZone", $"the zone {zone.Key}", zone);
         }
 
         if (voters.All(member => member.Place is not null))
             return Assessment.True("Spread", "");
 
-        // A restarting member has no node for a moment. Keep the last condition, so that an alert's timer is not reset.
-        return ConditionOf(before) is { Reason: not TooFewMembers } last
-            ? Assessment.Of(last.Status == "True", last.Reason ?? "", last.Message ?? "")
-            : null;
+        // A member that restarts has no node for a moment. The last assessment is kept in the meantime, so that the
+        // timer of an alert on this condition is not reset.
+        return stored.Last is { Reason: not TooFewMembers } last ? last : null;
     }
 
-    internal static V1Condition? ConditionOf(KvClusterStatus? status) =>
-        status?.Conditions?.FirstOrDefault(each => each.Type == ConditionType);
-
+    /// <summary>Finds a node or a zone that runs more voters than the quorum can lose.</summary>
+    /// <returns>The names of those voters, with the node or zone as their key; null if there is no such place.
+    /// </returns>
     private static IGrouping<string, string>? FindCrowd(MemberContext[] voters, Func<Place, string> domainOf) => voters
         .Where(member => member.Place is not null)
         .GroupBy(member => domainOf(member.Place!), member => member.Name)

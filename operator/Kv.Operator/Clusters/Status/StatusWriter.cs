@@ -6,13 +6,13 @@ using Kv.Operator.Clusters.Model;
 
 namespace Kv.Operator.Clusters.Status;
 
-/// <summary>The only writer of a cluster's status, and the builder of all conditions. Several controllers share the
-/// status. Each patches its own fields against the resource version that it read, so a concurrent write fails with a
-/// conflict.</summary>
+/// <summary>Writes a cluster's status, and builds its conditions. All writes of the status go through this class.
+/// Several controllers share the status. Each controller patches its own fields against the resource version that it
+/// has read, so a concurrent write fails with a conflict.</summary>
 internal static class StatusWriter
 {
-    /// <summary>Saves a change of the status, and preserves the rest.</summary>
-    /// <returns>The new version; the given object if nothing has changed.</returns>
+    /// <summary>Applies a change to a copy of the KvCluster, and saves the part of the status that differs.</summary>
+    /// <returns>The KvCluster as it was written, or the given object itself if the status has not changed.</returns>
     public static async Task<V1KvCluster> SaveAsync(
         IKubernetesClient client, V1KvCluster cluster, Action<V1KvCluster> change, CancellationToken cancellationToken)
     {
@@ -24,7 +24,10 @@ internal static class StatusWriter
         return isSame ? cluster : await client.PatchStatusAsync(cluster, changed, cancellationToken);
     }
 
-    /// <param name="own">All conditions that the controller owns. Null elements are skipped.</param>
+    /// <summary>Saves one controller's part of the status, and replaces the conditions which that controller owns. The
+    /// conditions of other controllers stay as they are.</summary>
+    /// <param name="isOwn">Selects the stored conditions that the controller owns.</param>
+    /// <param name="own">The controller's new conditions. Null elements are skipped.</param>
     public static Task SaveAsync(
         IKubernetesClient client,
         V1KvCluster cluster,
@@ -46,12 +49,14 @@ internal static class StatusWriter
     }
 
     public static V1Condition? ConditionOf(V1KvCluster cluster, string type) =>
-        cluster.Status?.Conditions?.FirstOrDefault(each => each.Type == type);
+        StoredConditions.Find(cluster.Status, type);
 
     public static V1Condition Condition(V1KvCluster cluster, string type, Assessment assessment, DateTime now) =>
         Condition(cluster.Status?.Conditions, type, assessment, now, generation: null);
 
-    /// <param name="before">The stored conditions. If the status is unchanged, lastTransitionTime is kept.</param>
+    /// <summary>Builds a condition from an assessment.</summary>
+    /// <param name="before">The stored conditions. If the stored condition of this type has the same status, the new
+    /// condition keeps its lastTransitionTime.</param>
     public static V1Condition Condition(
         IEnumerable<V1Condition>? before,
         string type,

@@ -3,7 +3,6 @@ using Kv.Kubernetes;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Restores;
 using Kv.Operator.Backups.Snapshots.Model;
-using Kv.Operator.Clusters.Acting;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Observing.Nodes;
@@ -12,6 +11,7 @@ using Kv.Operator.Clusters.Planning.Context;
 using Kv.Operator.Clusters.Planning.Rules;
 using Kv.Operator.Clusters.Status;
 using Kv.Operator.Clusters.Volumes;
+using Kv.Operator.Resources.ApiCalls;
 using Kv.Operator.Resources.ToolPods;
 
 namespace Kv.Operator.Sites.Standbys;
@@ -107,7 +107,7 @@ internal sealed class StandbyMover(IKubernetesClient client, ISnapshotEvents eve
     {
         string name = ClusterLayout.VolumeNameOf(volume.Member);
         await client.DeleteAsync<V1PersistentVolumeClaim>(
-            name, layout.Namespace, ClusterExecutor.Exactly(volume.Uid, volume.Version), token);
+            name, layout.Namespace, ExactDeletion.Of(volume.Uid, volume.Version), token);
         await new LogClaims(client).DeleteAsync(layout, volume.Member, token);
         events.Publish(layout.Cluster, isWarning: false, EventReason, $"Deleting the volume {name}. {why}");
     }

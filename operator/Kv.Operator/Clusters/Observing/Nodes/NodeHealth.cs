@@ -5,7 +5,8 @@ using Kv.Operator.Clusters.Observing.Readers;
 
 namespace Kv.Operator.Clusters.Observing.Nodes;
 
-/// <summary>Finds out since when a Kubernetes node is down. Nodes of ready pods are not looked up.</summary>
+/// <summary>Adds to a pod since when its Kubernetes node is down, and whether that node is cordoned. The node of a
+/// ready pod is not looked up, which saves a request for each healthy member.</summary>
 internal sealed class NodeHealth(IKubernetesClient client, TimeProvider clock)
 {
     private static readonly TimeSpan TerminationSlack = TimeSpan.FromMinutes(1);
@@ -22,7 +23,8 @@ internal sealed class NodeHealth(IKubernetesClient client, TimeProvider clock)
         if (await FindAsync(observed.Node, cancellationToken) is { } node)
             return observed with { NodeDownSince = DownSince(node), IsNodeCordoned = node.Spec?.Unschedulable == true };
 
-        // Without a Node to read, the only sign is a pod that outlives its grace period.
+        // The Node is gone or the operator may not read it. The only sign of a dead node is then a pod that is still
+        // terminating well after its grace period.
         DateTimeOffset due = ObservedStateReader.TimeOf(pod.DeletionTimestamp());
         return observed.IsTerminating && clock.GetUtcNow() - due >= TerminationSlack
             ? observed with { NodeDownSince = due }

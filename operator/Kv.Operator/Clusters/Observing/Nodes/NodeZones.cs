@@ -5,14 +5,15 @@ using Kv.Operator.Clusters.Configuration;
 
 namespace Kv.Operator.Clusters.Observing.Nodes;
 
-/// <summary>Finds the zone of a pod. Newer API servers put the zone label on the pod; otherwise it is read from the
-/// Node and cached. Without permission to read Nodes, the zone is unknown.</summary>
+/// <summary>Finds the zone of a pod. Newer API servers put the zone's label on the pod. Otherwise the zone is read from
+/// the pod's Node, and cached. If the operator may not read Nodes, the zone is unknown.</summary>
 public sealed class NodeZones(IKubernetesClient client, TimeProvider clock)
 {
     internal const string ZoneLabel = "topology.kubernetes.io/zone";
     private const int NodesMax = 10_000;
 
-    /// <summary>Entries expire because a Node can be labelled later, or recreated in another zone.</summary>
+    /// <summary>The time for which a Node's zone is cached. The zone must be read again, because a Node can get its
+    /// label later, or be created again in another zone.</summary>
     private static readonly TimeSpan KeptFor = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan RefusalKeptFor = TimeSpan.FromHours(1);
@@ -23,7 +24,8 @@ public sealed class NodeZones(IKubernetesClient client, TimeProvider clock)
 
     internal SchedulableNodes Schedulable { get; } = new(client, clock);
 
-    /// <summary>Empty if the zone is unknown or the pod is not scheduled yet.</summary>
+    /// <summary>Returns the pod's zone; an empty string if the zone is unknown or the pod is not scheduled yet.
+    /// </summary>
     public async Task<string> OfAsync(V1Pod pod, CancellationToken cancellationToken)
     {
         if (pod.GetLabel(ZoneLabel) is { } reported)
@@ -40,7 +42,9 @@ public sealed class NodeZones(IKubernetesClient client, TimeProvider clock)
         return known.Zone;
     }
 
-    // A pod that is newer than the entry may be on a Node that was created again.
+    /// <summary>Whether the cached zone of a pod's Node may still be used. An operator with many clusters keeps entries
+    /// for longer, but not for a pod that is newer than the entry, because that pod's Node may have been created again.
+    /// </summary>
     private bool IsRecent(Known known, V1Pod pod)
     {
         DateTimeOffset due = pod.CreationTimestamp() > known.At.UtcDateTime
@@ -49,7 +53,8 @@ public sealed class NodeZones(IKubernetesClient client, TimeProvider clock)
         return clock.GetUtcNow() < due;
     }
 
-    // A Node that is gone or cannot be read has not moved.
+    /// <summary>Reads a Node's zone from the API server. If the Node is gone or cannot be read, the zone that was known
+    /// before is kept.</summary>
     private async Task<Known> AskAsync(string node, Known? before, CancellationToken cancellationToken)
     {
         try

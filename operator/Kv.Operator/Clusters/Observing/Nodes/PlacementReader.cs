@@ -1,15 +1,14 @@
 using k8s.Models;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
-using Kv.Operator.Clusters.Observing.Readers;
 using Kv.Operator.Clusters.Planning;
 using Kv.Operator.Clusters.Planning.Context;
 using Kv.Operator.Clusters.Status;
 
 namespace Kv.Operator.Clusters.Observing.Nodes;
 
-/// <summary>Adds the inputs of the placement rules to an observation. Nodes are listed only if too many voters share a
-/// node or zone.</summary>
+/// <summary>Adds to an observation what the rules need in order to move a member to a better node. The Kubernetes nodes
+/// are listed only if too many voters share a node or a zone.</summary>
 internal static class PlacementReader
 {
     private static readonly TimeSpan Fresh = TimeSpan.FromSeconds(2);
@@ -23,28 +22,31 @@ internal static class PlacementReader
         CancellationToken cancellationToken)
     {
         ObservedCluster observed = context.Observed;
-        bool isInQuestion = context.Desired is { SpreadsOverNodes: true } or { SpreadsOverZones: true } &&
-            FaultTolerance.IsCrowded(FaultTolerance.Of(context, layout.Cluster.Status));
-
-        // A running pod also has the selectors and tolerations that admission adds.
-        V1Pod? sample = pods.FirstOrDefault(pod =>
-            context.Ready.Any(member => member.Name == pod.Name() && member.IsUpdated));
-        if (!isInQuestion || sample is null)
+        DesiredCluster desired = context.Desired;
+        var stored = StoredFaultTolerance.Read(layout.Cluster.Status);
+        bool wantsSpread = desired.SpreadsOverNodes || desired.SpreadsOverZones;
+        if (!wantsSpread || !FaultTolerance.IsCrowded(FaultTolerance.Of(context, stored)))
             return observed;
 
-        V1Condition? reported = FaultTolerance.ConditionOf(layout.Cluster.Status);
-        TimeSpan ageMax = context.Desired.Times.MoveAfter < Stale ? context.Desired.Times.MoveAfter + Fresh : Stale;
+        // The nodes are compared with a member's present pod and not with the spec, because that pod also has the
+        // selectors and tolerations that admission webhooks add.
+        V1Pod? sample = pods.FirstOrDefault(pod =>
+            context.Ready.Any(member => member.Name == pod.Name() && member.IsUpdated));
+        if (sample is null)
+            return observed;
+
+        TimeSpan ageMax = desired.Times.MoveAfter < Stale ? desired.Times.MoveAfter + Fresh : Stale;
         observed = observed with
         {
-            AtRiskSince = reported?.Status == "False" ? ObservedStateReader.TimeOf(reported.LastTransitionTime) : null,
+            AtRiskSince = stored.AtRiskSince,
             UsableNodes = await nodes.ForAsync(sample.Spec, ageMax, cancellationToken),
         };
 
-        // A stale node list is good enough for deciding not to move. Before a move it is refreshed, because a failed
-        // move is not retried for hours.
-        (_, ClusterAction next) = ClusterPlan.Explain(context.Desired, observed);
-        return next is ClusterAction.EnterPhase { Cause: ReplacementCause.Placement }
-            ? observed with { UsableNodes = await nodes.ForAsync(sample.Spec, Fresh, cancellationToken) }
-            : observed;
+        // An old list of nodes is good enough for the decision not to move a member. Before a move the list is read
+        // again, because a move that fails is not retried for hours.
+        (_, ClusterAction next) = ClusterPlan.Explain(desired, observed);
+        if (next is not ClusterAction.EnterPhase { Cause: ReplacementCause.Placement })
+            return observed;
+        return observed with { UsableNodes = await nodes.ForAsync(sample.Spec, Fresh, cancellationToken) };
     }
 }

@@ -4,16 +4,17 @@ using Kv.Operator.Clusters.Model;
 
 namespace Kv.Operator.Clusters.Observing.Nodes;
 
-/// <summary>Finds the nodes that would accept a pod, judging by their state, taints and labels. Only the scheduler
-/// knows whether they have room. All KvClusters share one cached list, because there may be thousands of
-/// nodes.</summary>
+/// <summary>Finds the nodes that would accept a pod, according to their state, taints and labels. Whether a node has
+/// room for the pod is not checked, because only the scheduler knows that. All KvClusters share one cached list of the
+/// nodes, because there may be thousands of nodes.</summary>
 internal sealed class SchedulableNodes(IKubernetesClient client, TimeProvider clock)
 {
     private const int PageSize = 100;
 
     private volatile Listing? _last;
 
-    /// <returns>Null if the nodes cannot be listed.</returns>
+    /// <summary>Returns the nodes that would accept the pod; null if the nodes cannot be listed.</summary>
+    /// <param name="ageMax">The age from which the cached list of nodes is read again.</param>
     public async Task<IReadOnlyList<Place>?> ForAsync(
         V1PodSpec pod, TimeSpan ageMax, CancellationToken cancellationToken)
     {
@@ -27,12 +28,17 @@ internal sealed class SchedulableNodes(IKubernetesClient client, TimeProvider cl
         pod.NodeSelector?.All(node.Labels.Contains) != false &&
         node.Taints.All(taint => pod.Tolerations?.Any(toleration => Tolerates(toleration, taint)) == true);
 
-    /// <summary>A toleration with a time limit does not count, because the pod would soon be evicted.</summary>
-    private static bool Tolerates(V1Toleration toleration, V1Taint taint) =>
-        (toleration.TolerationSeconds is null || taint.Effect != "NoExecute") &&
-        (string.IsNullOrEmpty(toleration.Effect) || toleration.Effect == taint.Effect) &&
-        (string.IsNullOrEmpty(toleration.Key) || toleration.Key == taint.Key) &&
-        (toleration.OperatorProperty == "Exists" || (toleration.Value ?? "") == (taint.Value ?? ""));
+    private static bool Tolerates(V1Toleration toleration, V1Taint taint)
+    {
+        // A toleration with a time limit does not count, because the pod would be evicted when that time is over.
+        if (taint.Effect == "NoExecute" && toleration.TolerationSeconds is not null)
+            return false;
+
+        bool matchesEffect = string.IsNullOrEmpty(toleration.Effect) || toleration.Effect == taint.Effect;
+        bool matchesKey = string.IsNullOrEmpty(toleration.Key) || toleration.Key == taint.Key;
+        bool matchesValue = toleration.OperatorProperty == "Exists" || (toleration.Value ?? "") == (taint.Value ?? "");
+        return matchesEffect && matchesKey && matchesValue;
+    }
 
     private async Task<List<Node>?> ListAsync(CancellationToken cancellationToken)
     {
@@ -53,7 +59,8 @@ internal sealed class SchedulableNodes(IKubernetesClient client, TimeProvider cl
         }
         catch (KubernetesException)
         {
-            return null; // A namespace-scoped operator may not list nodes, and repairs must not depend on the list.
+            // An operator that is limited to a namespace may not list nodes, and repairs must not depend on the list.
+            return null;
         }
     }
 

@@ -5,11 +5,14 @@ using Kv.Operator.Resources.MemberPods;
 
 namespace Kv.Operator.Clusters.Observing.Readers;
 
-/// <summary>Applies a corrected spec.bootstrap.fromSnapshot. The restore container is not part of the template hash,
-/// so a first member that restores from another source is marked as outdated here.</summary>
+/// <summary>Lets a user correct spec.bootstrap.fromSnapshot while the first member has not restored it yet. The init
+/// container that restores the snapshot is not part of the template hash. So this class clears the template hash of a
+/// pod that restores from another source than the spec's, and the plan then replaces that pod.</summary>
 internal static class BootstrapCorrection
 {
     private const string Container = "restore";
+
+    private static readonly string[] SourceVariables = ["S3_CA_PEM", "GCS_CA_PEM", "AZURE_CA_PEM", "AGE_IDENTITY"];
 
     private static readonly string[] SourceFlags =
     [
@@ -17,29 +20,33 @@ internal static class BootstrapCorrection
         "--before-deletion-of=", "--timeline=", "--bucket-as-of=",
     ];
 
-    /// <param name="source">Null if the spec's snapshot cannot be read.</param>
+    /// <param name="source">The source that the spec names; null if the spec's snapshot cannot be read.</param>
     public static ObservedPod Apply(
         ObservedPod observed, IEnumerable<V1Pod> pods, ClusterLayout layout, RestoreSource? source)
     {
         bool isBootstrapping = layout.Spec.Bootstrap?.FromSnapshot is not null &&
             layout.Cluster.Status is { ClusterId: null, Recovery: null };
-        if (!isBootstrapping || pods.FirstOrDefault(each => each.Uid() == observed.Uid) is not { } pod ||
-            SourceOf(pod) is not { } current || HasRestored(pod))
-        {
+        if (!isBootstrapping)
             return observed;
-        }
 
+        V1Pod? pod = pods.FirstOrDefault(each => each.Uid() == observed.Uid);
+        if (pod is null || HasRestored(pod) || SourceOf(pod) is not { } current)
+            return observed;
+
+        ObservedPod outdated = observed with { Template = "" };
         if (source is null)
-            return observed.Problem == PodProblem.InitFailing ? observed with { Template = "" } : observed;
+            return observed.Problem == PodProblem.InitFailing ? outdated : observed;
+
         V1Pod desired = MemberPod.Build(layout, observed.Member, PodStart.FormCluster, "", isServing: false);
         VolumePreparation.Restore(desired, layout, observed.Member, source);
-        return SourceOf(desired) == current ? observed : observed with { Template = "" };
+        return SourceOf(desired) == current ? observed : outdated;
     }
 
     private static bool HasRestored(V1Pod pod) => pod.Status.InitContainerStatuses?
         .Any(each => each is { Name: Container, State.Terminated.ExitCode: 0 }) == true;
 
-    // Admission webhooks may add to the pod, so only the settings that come from the spec are compared.
+    /// <summary>Returns a text that identifies what a pod restores from; null if the pod restores nothing. The text has
+    /// only the settings that come from the spec, because admission webhooks may add others to the pod.</summary>
     private static string? SourceOf(V1Pod pod)
     {
         if (pod.Spec.InitContainers?.FirstOrDefault(each => each.Name == Container) is not { } restore)
@@ -49,7 +56,7 @@ internal static class BootstrapCorrection
         string? claim = pod.Spec.Volumes?.FirstOrDefault(each => each.Name == "snapshot")
             ?.PersistentVolumeClaim?.ClaimName;
         IEnumerable<string?> secrets = (restore.Env ?? [])
-            .Where(each => each.Name is "S3_CA_PEM" or "GCS_CA_PEM" or "AZURE_CA_PEM" or "AGE_IDENTITY")
+            .Where(each => SourceVariables.Contains(each.Name))
             .Select(each => each.ValueFrom?.SecretKeyRef?.Name);
         return string.Join('\n', [.. flags, claim, .. secrets]);
     }

@@ -5,9 +5,10 @@ using Kv.Operator.Resources.MemberPods;
 
 namespace Kv.Operator.Clusters.Observing.Readers;
 
-/// <summary>Finds out whether a pod waits for something that only its old settings name. Deployment tools delete a
-/// Secret or a ConfigMap as soon as the spec has stopped naming it, and registries delete old images. The operator may
-/// not read ConfigMaps or registries, so it looks for the name in the kubelet's error.</summary>
+/// <summary>Finds out whether a pod cannot start because it needs an object or an image that only its outdated settings
+/// name. Deployment tools delete a Secret or a ConfigMap as soon as the spec stops naming it, and registries delete old
+/// images. The operator may not read ConfigMaps or registries, so it looks for the name in the kubelet's error.
+/// </summary>
 internal static class DroppedObjects
 {
     public static ObservedPod Explain(ObservedPod observed, V1Pod pod, ClusterLayout layout, DesiredCluster desired)
@@ -24,7 +25,8 @@ internal static class DroppedObjects
         };
     }
 
-    /// <summary>The words with which an error would name each thing that the pod needs.</summary>
+    /// <summary>Returns, for each Secret, ConfigMap, claim and image that a pod needs, the phrase that the pod's
+    /// problem text would contain if that thing were missing.</summary>
     private static IEnumerable<string> MentionsOf(V1PodSpec pod)
     {
         V1Container[] containers = [.. pod.Containers, .. pod.InitContainers ?? []];

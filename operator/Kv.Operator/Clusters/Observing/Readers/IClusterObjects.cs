@@ -14,7 +14,8 @@ public interface IClusterObjects
     Task<IReadOnlyList<V1PersistentVolumeClaim>> VolumesOfAsync(
         string @namespace, string cluster, CancellationToken cancellationToken);
 
-    /// <summary>Empty if the CRD or the right to list them is missing.</summary>
+    /// <summary>Lists the KvRestores of a cluster. The list is empty if their CRD is not installed, or if the operator
+    /// may not list them.</summary>
     Task<IReadOnlyList<V1KvRestore>> RestoresOfAsync(
         string @namespace, string cluster, CancellationToken cancellationToken);
 
@@ -24,7 +25,7 @@ public interface IClusterObjects
     /// <summary>Whether the operator's PodDisruptionBudget with this name is known to be missing.</summary>
     bool IsBudgetGone(string @namespace, string name);
 
-    /// <summary>Whether a storage class allows volume expansion; null if it does not exist or reading it is forbidden.
-    /// </summary>
+    /// <summary>Whether a storage class allows volume expansion. The result is null if the class does not exist, or if
+    /// the operator may not read it.</summary>
     Task<bool?> CanGrowAsync(string? storageClass, CancellationToken cancellationToken);
 }

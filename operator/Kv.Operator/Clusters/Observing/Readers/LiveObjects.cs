@@ -5,7 +5,8 @@ using Kv.Operator.Resources.ApiCalls;
 
 namespace Kv.Operator.Clusters.Observing.Readers;
 
-/// <summary>Reads directly from the API server. Actions are always based on these reads, never on a cache.</summary>
+/// <summary>Reads a cluster's objects directly from the API server. The operator bases every action on these reads,
+/// because a cache may be stale.</summary>
 public sealed class LiveObjects(IKubernetesClient client) : IClusterObjects
 {
     private const string DefaultClass = "storageclass.kubernetes.io/is-default-class";
@@ -28,7 +29,8 @@ public sealed class LiveObjects(IKubernetesClient client) : IClusterObjects
             .Where(each => each.Spec.Cluster == cluster),
     ];
 
-    /// <summary>Always false here; the cached implementation detects deletions through its watch.</summary>
+    /// <summary>Always returns false. Only the implementation that uses caches notices a deleted Service, through its
+    /// watch.</summary>
     public bool IsServiceGone(string @namespace, string name) => false;
 
     public bool IsBudgetGone(string @namespace, string name) => false;

@@ -5,7 +5,8 @@ using Kv.Operator.Resources.Pods;
 
 namespace Kv.Operator.Clusters.Observing.Readers;
 
-/// <summary>Reads why kv-node has ended from its termination message, which is the end of its log.</summary>
+/// <summary>Finds out why kv-node has exited, from the container's termination message, which holds the end of
+/// kv-node's log.</summary>
 public static partial class MemberExit
 {
     public static ExitReason ReasonOf(V1ContainerStateTerminated? ended)
@@ -16,18 +17,22 @@ public static partial class MemberExit
             return ExitReason.Other;
         if (ReasonField().Match(message) is not { Success: true } field)
         {
-            // The last line of a process that was killed is no verdict.
+            // The log states no reason, as with earlier releases, so the reason is guessed from known phrases. The last
+            // line counts as the error only after exit code 1, because the last line of a process that was killed is an
+            // ordinary log line.
             return ExitPhrases.ReasonOf(message, ended.ExitCode == 1 ? ContainerError.Of(message) : "");
         }
 
         if (Enum.TryParse(field.Groups[1].Value, out ExitReason stated) && stated != ExitReason.Other)
             return stated;
 
-        // An error that was passed on as text has lost its number.
+        // kv-node states no specific reason for an error of the operating system that has reached it only as text,
+        // without its error number. Such an error is recognized by its wording.
         return ExitPhrases.BlamesEnvironment(message) ? ExitReason.Environment : ExitReason.Other;
     }
 
-    // A key or a path in the line cannot imitate this, because its quotes are escaped.
+    // This pattern matches the field exit-reason at the end of a JSON log line. A key or a path that the line quotes
+    // cannot imitate the field, because JSON escapes the quotes inside a value.
     [GeneratedRegex("""["]exit-reason":"([A-Za-z]+)"}$""", RegexOptions.Multiline | RegexOptions.CultureInvariant)]
     private static partial Regex ReasonField();
 }

@@ -12,34 +12,45 @@ public sealed record Observation(
     IReadOnlyList<MemberEndpoint> Endpoints,
     ObservedCluster Observed)
 {
-    /// <summary>The snapshot from which the first member is restored; null if it starts empty.</summary>
+    /// <summary>The snapshot or archive from which the first member is restored; null if the first member restores
+    /// nothing.</summary>
     public RestoreSource? Snapshot { get; init; }
 
     public IReadOnlyList<V1PersistentVolumeClaim> LogClaims { get; init; } = [];
 
-    /// <summary>The earliest certificate expiry; null if unknown.</summary>
+    /// <summary>The time at which the first of the cluster's certificates expires; null if no certificate was read.
+    /// </summary>
     public DateTimeOffset? CertificatesEndAt { get; init; }
 
-    /// <summary>The step of a CA rotation; empty if there is none, null if that is not known.</summary>
+    /// <summary>The description of the current step of a CA rotation. It is empty if no rotation is in progress, and
+    /// null if the CA was not read.</summary>
     public string? AuthorityRotation { get; init; }
 
-    /// <summary>Null unless the CA recently replaced a lost one.</summary>
+    /// <summary>The problem to report if the operator has recently replaced a lost CA with a new one; otherwise null.
+    /// </summary>
     public Assessment? AuthorityLoss { get; init; }
 
-    /// <summary>Why members did not respond, by name.</summary>
+    /// <summary>Why the operator could not connect to a member in this pass, by the member's name.</summary>
     public IReadOnlyDictionary<string, ConnectionFailure> ConnectionFailures { get; init; } =
         new Dictionary<string, ConnectionFailure>();
 
-    /// <summary>Why the cluster refuses the operator, and what to do; null if it does not.</summary>
+    /// <summary>The message for the status if the members deny the operator access, with the error and its cure;
+    /// otherwise null.</summary>
     public string? Denial { get; init; }
 
-    /// <summary>Null if no member could say.</summary>
+    /// <summary>Whether the members serve their clients although the operator can learn nothing from any member,
+    /// because the operator is denied access.</summary>
+    public bool IsLockedOut { get; init; }
+
+    /// <summary>Whether the members require authentication; null if no member could say.</summary>
     public bool? IsAuthEnabled { get; init; }
 
     public MemberEndpoint? EndpointOf(string member) => Endpoints.FirstOrDefault(each => each.Member == member);
 
-    /// <summary>The endpoint to send changes to: a member that reaches a quorum, preferably the leader.</summary>
-    /// <param name="isOwn">Leaves out the members of an etcd that is being adopted.</param>
+    /// <summary>Returns the endpoint to which the operator sends changes: that of a member that reaches a quorum,
+    /// preferably the leader. Returns null if no member reaches a quorum.</summary>
+    /// <param name="isOwn">Whether to leave out the members of an etcd cluster that is being adopted. Their names begin
+    /// with a tilde.</param>
     public MemberEndpoint? PreferredEndpoint(bool isOwn = false)
     {
         ObservedMemberStatus? answer = Observed.Answers

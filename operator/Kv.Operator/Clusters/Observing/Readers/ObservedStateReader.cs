@@ -9,44 +9,26 @@ using Kv.Operator.Resources.Pods;
 
 namespace Kv.Operator.Clusters.Observing.Readers;
 
-/// <summary>Converts pods and claims to the planner's model.</summary>
+/// <summary>Converts Kubernetes pods and claims to the planner's model. It makes no request.</summary>
 public static class ObservedStateReader
 {
     public static ObservedPod Read(V1Pod pod, string member, string clusterUid)
     {
-        (PodProblem problem, string text) = ProblemOf(pod);
-        ExitReason exit = MemberExit.ReasonOf(NodeOf(pod) is { } node ? EndOf(node) : null);
-        return new ObservedPod(member, pod.Uid(), pod.ResourceVersion() ?? "")
+        V1ResourceRequirements resources = ResourcesOf(pod);
+        var observed = new ObservedPod(member, pod.Uid(), pod.ResourceVersion() ?? "")
         {
             IsOurs = pod.GetAnnotation(Names.ClusterUid) == clusterUid,
             Template = pod.GetAnnotation(Names.TemplateHash) ?? "",
             CreatedAt = TimeOf(pod.CreationTimestamp()),
-            IsTerminating = pod.DeletionTimestamp() is not null,
-            IsFinished = pod.Status.Phase is "Failed" or "Succeeded",
-            ReadySince = ReadySince(pod),
             InitialCluster = pod.GetAnnotation(Names.InitialCluster) ?? "",
-            Recovery = int.TryParse(
-                pod.GetAnnotation(Names.Recovery), CultureInfo.InvariantCulture, out int number) ? number : 0,
+            Recovery = ParseNumber(pod.GetAnnotation(Names.Recovery)) ?? 0,
             IsOpenToClients = pod.GetLabel(Names.Serving) == "true",
-            Crashes = NodeOf(pod)?.RestartCount ?? 0,
-            HasExternalProblem = ReadySince(pod) is null &&
-                (problem is PodProblem.InitFailing or PodProblem.ImageMissing || UnreadySidecarOf(pod) is not null ||
-                    exit is ExitReason.Environment or ExitReason.DiskFull),
-            AwaitsStart = ReadySince(pod) is null && AwaitsStart(NodeOf(pod)),
-            LacksImage = PullError.Of(pod, NodeOf(pod)) is not null,
-            StartedAt = NodeOf(pod) is { RestartCount: 0, State.Running.StartedAt: { } at } ? TimeOf(at) : null,
-            ReportsBadData = exit is ExitReason.DatabaseDamaged or ExitReason.DataMissing,
-            HasDamagedFiles = NodeOf(pod)?.State?.Running is null &&
-                exit is ExitReason.DatabaseDamaged or ExitReason.LogDamaged or ExitReason.EntriesLost,
-            LacksRoomToRepair = exit == ExitReason.NoRoomToRepair,
-            HadFullDisk = exit == ExitReason.DiskFull,
-            MemoryLimitBytes = BytesOf(ResourcesOf(pod).Limits, "memory"),
-            MemoryRequestBytes = BytesOf(ResourcesOf(pod).Requests, "memory"),
-            Problem = problem,
+            MemoryLimitBytes = BytesOf(resources.Limits, "memory"),
+            MemoryRequestBytes = BytesOf(resources.Requests, "memory"),
             ClientPort = MemberPod.ModeOf(pod, TlsPort.Client),
             PeerPort = MemberPod.ModeOf(pod, TlsPort.Peer),
-            ProblemText = text,
         };
+        return AddProblems(AddLifecycle(observed, pod), pod);
     }
 
     public static ObservedVolume Read(V1PersistentVolumeClaim claim, ClusterLayout layout) =>
@@ -60,56 +42,72 @@ public static class ObservedStateReader
 
     public static ObservedVolume Read(V1PersistentVolumeClaim claim, string member, string clusterUid)
     {
-        V1PersistentVolumeClaimCondition? resizing = claim.Status.Conditions?.FirstOrDefault(condition =>
-            condition is { Type: "FileSystemResizePending", Status: "True" });
-        V1PersistentVolumeClaimCondition? failing = claim.Status.Conditions?.FirstOrDefault(condition =>
-            condition is { Type: "ControllerResizeError" or "NodeResizeError", Status: "True" });
-        return new ObservedVolume(member, claim.Uid(), claim.ResourceVersion() ?? "")
+        string? owner = claim.GetAnnotation(Names.ClusterUid);
+        var volume = new ObservedVolume(member, claim.Uid(), claim.ResourceVersion() ?? "")
         {
-            IsOurs = claim.GetAnnotation(Names.ClusterUid) == clusterUid,
+            IsOurs = owner == clusterUid,
+            IsLeftOver = owner is not null && owner != clusterUid,
             IsTerminating = claim.DeletionTimestamp() is not null,
             IsLost = claim.Status.Phase == "Lost",
-            IsRetained = claim.GetLabel(Names.Retained) == "true",
-            MarkedFor = RecordConverter.ParseId(claim.GetAnnotation(Names.InitializedFor)),
-            RequestedBytes = BytesOf(claim.Spec.Resources?.Requests),
-            CapacityBytes = BytesOf(claim.Status.Capacity),
-            AwaitsRestart = resizing is not null,
-            ResizePendingSince = resizing?.LastTransitionTime is { } since ? TimeOf(since) : null,
-            IsLeftOver = claim.GetAnnotation(Names.ClusterUid) is { } owner && owner != clusterUid,
-            IsResumed = claim.GetAnnotation(Names.Resumed) is not null,
-            IsStale = (claim.GetAnnotation(Names.Removed) ?? claim.GetAnnotation(Names.Fenced)) is not null,
-            FencedBy = int.TryParse(claim.GetAnnotation(Names.Fenced), CultureInfo.InvariantCulture, out int number)
-                ? number
-                : null,
-            PreparedFor = claim.GetAnnotation(Names.PreparedFor),
-            StandbyNote = claim.GetAnnotation(Names.Standby),
-            Voters = claim.GetAnnotation(Names.Voters)?.Split(',', StringSplitOptions.RemoveEmptyEntries) ?? [],
             StorageClass = claim.Spec.StorageClassName,
-            HasDefaultMemory = claim.GetAnnotation(Names.DefaultMemory) == "true",
-            RequestedClass = claim.GetAnnotation(Names.RequestedClass),
-            ProblemText = failing?.Message ?? "",
+        };
+        return AddOperatorNotes(AddSize(volume, claim), claim);
+    }
+
+    /// <summary>Adds how far a pod has come from its start to its end.</summary>
+    private static ObservedPod AddLifecycle(ObservedPod observed, V1Pod pod)
+    {
+        V1ContainerStatus? container = PodProblems.MemberContainerOf(pod);
+        DateTimeOffset? readySince = ReadySince(pod);
+        bool awaitsStart = readySince is null && PodProblems.AwaitsStart(container);
+        return observed with
+        {
+            AwaitsStart = awaitsStart,
+            StartedAt = FirstStartOf(container),
+            ReadySince = readySince,
+            Crashes = container?.RestartCount ?? 0,
+            IsTerminating = pod.DeletionTimestamp() is not null,
+            IsFinished = pod.Status.Phase is "Failed" or "Succeeded",
         };
     }
 
-    /// <summary>Whether an init container keeps running beside the main containers.</summary>
-    internal static bool IsNativeSidecar(V1Pod pod, V1ContainerStatus step) =>
-        pod.Spec.InitContainers?.Any(each => each.Name == step.Name && each.RestartPolicy == "Always") == true;
-
-    /// <summary>Also true after a reboot of the node, when the container has a past but cannot be started again.
+    /// <summary>Adds what keeps a pod from running, and what kv-node has given as the reason for its last exit.
     /// </summary>
-    private static bool AwaitsStart(V1ContainerStatus? node) =>
-        node is null or { State: null } or { State.Waiting.Reason: "ContainerCreating" or "PodInitializing" };
+    private static ObservedPod AddProblems(ObservedPod observed, V1Pod pod)
+    {
+        V1ContainerStatus? container = PodProblems.MemberContainerOf(pod);
+        (PodProblem problem, string text) = PodProblems.Find(pod);
+        ExitReason exit = MemberExit.ReasonOf(PodProblems.LastExitOf(container));
+        bool isRunning = container?.State?.Running is not null;
+        bool isReady = observed.ReadySince is not null;
+        bool hasExitedForBadData = exit is ExitReason.DatabaseDamaged or ExitReason.DataMissing;
+        bool hasExitedForDamage = exit is ExitReason.DatabaseDamaged or ExitReason.LogDamaged or ExitReason.EntriesLost;
+        return observed with
+        {
+            Problem = problem,
+            ProblemText = text,
+            HasExternalProblem = !isReady && IsExternal(problem, exit, pod),
+            LacksImage = PullError.Of(pod, container) is not null,
+            ReportsBadData = hasExitedForBadData,
+            HasDamagedFiles = hasExitedForDamage && !isRunning,
+            LacksRoomToRepair = exit == ExitReason.NoRoomToRepair,
+            HadFullDisk = exit == ExitReason.DiskFull,
+        };
+    }
 
-    private static V1ContainerStatus? NodeOf(V1Pod pod) =>
-        pod.Status.ContainerStatuses?.FirstOrDefault(container => container.Name == MemberPod.Container);
+    /// <summary>Whether a pod's problem has its cause outside kv-node and its data, for example in an image, a sidecar
+    /// or a full disk.</summary>
+    private static bool IsExternal(PodProblem problem, ExitReason exit, V1Pod pod)
+    {
+        bool cannotStart = problem is PodProblem.InitFailing or PodProblem.ImageMissing;
+        bool blamesEnvironment = exit is ExitReason.Environment or ExitReason.DiskFull;
+        return cannotStart || blamesEnvironment || PodProblems.UnreadySidecarOf(pod) is not null;
+    }
 
-    private static V1ResourceRequirements ResourcesOf(V1Pod pod) =>
-        pod.Spec.Containers?.FirstOrDefault(container => container.Name == MemberPod.Container)?.Resources
-        ?? new V1ResourceRequirements();
-
-    private static V1ContainerStatus? UnreadySidecarOf(V1Pod pod) =>
-        pod.Status.ContainerStatuses?.FirstOrDefault(each => each is { Name: not MemberPod.Container, Ready: false })
-        ?? pod.Status.InitContainerStatuses?.FirstOrDefault(each => !each.Ready && IsNativeSidecar(pod, each));
+    /// <summary>Returns when a running container started; null if the container is not running or has been restarted.
+    /// </summary>
+    private static DateTimeOffset? FirstStartOf(V1ContainerStatus? container) =>
+        container is { RestartCount: 0, State.Running.StartedAt: { } startedAt } ? TimeOf(startedAt) : null;
 
     private static DateTimeOffset? ReadySince(V1Pod pod)
     {
@@ -117,57 +115,56 @@ public static class ObservedStateReader
         return ready?.Status == "True" ? TimeOf(ready.LastTransitionTime ?? pod.CreationTimestamp()) : null;
     }
 
-    private static (PodProblem Problem, string Text) ProblemOf(V1Pod pod)
+    private static V1ResourceRequirements ResourcesOf(V1Pod pod) =>
+        pod.Spec.Containers?.FirstOrDefault(container => container.Name == MemberPod.Container)?.Resources
+        ?? new V1ResourceRequirements();
+
+    /// <summary>Adds a claim's requested and actual size, and the state of an expansion.</summary>
+    private static ObservedVolume AddSize(ObservedVolume volume, V1PersistentVolumeClaim claim)
     {
-        V1PodCondition? scheduled =
-            pod.Status.Conditions?.FirstOrDefault(condition => condition is { Type: "PodScheduled", Status: "False" });
-        if (scheduled is not null)
-            return (PodProblem.Unschedulable, $"it cannot be scheduled: {scheduled.Message}");
-
-        if (pod.Status.InitContainerStatuses?.FirstOrDefault(step => !step.Ready && HasFailed(step)) is { } step)
-            return (PodProblem.InitFailing, InitText(step));
-
-        V1ContainerStatus? container = NodeOf(pod);
-        V1ContainerStateTerminated? ended = container?.State?.Terminated ?? container?.LastState?.Terminated;
-        return container?.State?.Waiting?.Reason switch
+        V1PersistentVolumeClaimCondition? pending = claim.Status.Conditions?.FirstOrDefault(condition =>
+            condition is { Type: "FileSystemResizePending", Status: "True" });
+        V1PersistentVolumeClaimCondition? error = claim.Status.Conditions?.FirstOrDefault(condition =>
+            condition is { Type: "ControllerResizeError" or "NodeResizeError", Status: "True" });
+        return volume with
         {
-            _ when PullError.Of(pod, container) is { } unpulled => (PodProblem.ImageMissing, unpulled),
-            "CreateContainerConfigError" or "CreateContainerError" =>
-                (PodProblem.ImageMissing, $"its container cannot be created: {container.State.Waiting.Message}"),
-            "CrashLoopBackOff" or null when ended?.Reason == "OOMKilled" && container?.State?.Running is null =>
-                (PodProblem.OutOfMemory, "it ran out of memory; check the memory limit in spec.resources"),
-            "CrashLoopBackOff" => (PodProblem.Crashing, CrashText("it", ended)),
-            _ when container is { Ready: false, State.Running: null } && !AwaitsStart(container) &&
-                ended is { ExitCode: not 0 } => (PodProblem.Crashing, CrashText("it", ended)),
-            _ => (PodProblem.None, PullError.Of(pod) ??
-                (UnreadySidecarOf(pod) is { } sidecar ? $"its sidecar {sidecar.Name} is not ready" : "")),
+            RequestedBytes = BytesOf(claim.Spec.Resources?.Requests),
+            CapacityBytes = BytesOf(claim.Status.Capacity),
+            AwaitsRestart = pending is not null,
+            ResizePendingSince = RecordConverter.ToTime(pending?.LastTransitionTime),
+            ProblemText = error?.Message ?? "",
         };
     }
 
-    /// <summary>Whether an init container cannot be created, or has failed and not yet succeeded. It still counts as
-    /// failed during a retry, so that the status does not flap.</summary>
-    private static bool HasFailed(V1ContainerStatus step) =>
-        step.State?.Waiting?.Reason is "CreateContainerConfigError" or "CreateContainerError" or "CrashLoopBackOff" ||
-        EndOf(step) is { ExitCode: not 0 };
-
-    private static string InitText(V1ContainerStatus step) =>
-        step.State?.Waiting is { Reason: "CreateContainerConfigError" or "CreateContainerError" } waiting
-            ? $"its init container {step.Name} cannot be created: {waiting.Message}"
-            : CrashText($"its init container {step.Name}", EndOf(step));
-
-    private static V1ContainerStateTerminated? EndOf(V1ContainerStatus step) =>
-        step.State?.Terminated ?? step.LastState?.Terminated;
-
-    private static string CrashText(string subject, V1ContainerStateTerminated? ended)
+    /// <summary>Adds what the operator has noted in a claim's labels and annotations.</summary>
+    private static ObservedVolume AddOperatorNotes(ObservedVolume volume, V1PersistentVolumeClaim claim)
     {
-        string code = (ended?.ExitCode ?? 0).ToString(CultureInfo.InvariantCulture);
-        string error = ContainerError.Of(ended?.Message);
-        return $"{subject} exited with code {code}" + (error.Length == 0 ? "; see its log" : $": {error}");
+        bool Has(string annotation) => claim.GetAnnotation(annotation) is not null;
+        return volume with
+        {
+            IsRetained = claim.GetLabel(Names.Retained) == "true",
+            MarkedFor = RecordConverter.ParseId(claim.GetAnnotation(Names.InitializedFor)),
+            IsResumed = Has(Names.Resumed),
+            IsStale = Has(Names.Removed) || Has(Names.Fenced),
+            FencedBy = ParseNumber(claim.GetAnnotation(Names.Fenced)),
+            PreparedFor = claim.GetAnnotation(Names.PreparedFor),
+            StandbyNote = claim.GetAnnotation(Names.Standby),
+            Voters = claim.GetAnnotation(Names.Voters)?.Split(',', StringSplitOptions.RemoveEmptyEntries) ?? [],
+            HasDefaultMemory = claim.GetAnnotation(Names.DefaultMemory) == "true",
+            RequestedClass = claim.GetAnnotation(Names.RequestedClass),
+        };
+    }
+
+    private static int? ParseNumber(string? text)
+    {
+        return int.TryParse(text, CultureInfo.InvariantCulture, out int number) ? number : null;
     }
 
     internal static long BytesOf(IDictionary<string, ResourceQuantity>? amounts, string resource = "storage") =>
         amounts is not null && amounts.TryGetValue(resource, out ResourceQuantity? amount) ? amount.RoundUp() : 0;
 
+    /// <summary>Converts a time from a Kubernetes object, which is always in UTC. A missing time becomes the Unix
+    /// epoch.</summary>
     internal static DateTimeOffset TimeOf(DateTime? time) =>
         time is { } given
             ? new DateTimeOffset(DateTime.SpecifyKind(given, DateTimeKind.Utc))

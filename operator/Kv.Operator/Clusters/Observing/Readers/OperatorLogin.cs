@@ -7,7 +7,8 @@ using Kv.Operator.Members;
 
 namespace Kv.Operator.Clusters.Observing.Readers;
 
-/// <summary>The operator's user name and password, and what to do if the cluster refuses the operator.</summary>
+/// <summary>Holds the user name and password with which the operator logs in to one cluster, and gives the advice for
+/// the status if the cluster denies the operator access.</summary>
 public sealed class OperatorLogin
 {
     private static readonly TimeSpan ReadAgainAfter = TimeSpan.FromMinutes(1);
@@ -18,52 +19,61 @@ public sealed class OperatorLogin
     private DateTimeOffset _readAt;
     private (string User, string Password)? _former;
 
-    /// <summary>Null if the operator uses no password, or the Secret is missing or incomplete.</summary>
+    /// <summary>The login for calls to the members; null if the operator uses no password, or if the Secret is missing
+    /// or incomplete.</summary>
     public MemberLogin? Login { get; private set; }
 
+    /// <summary>Reads the login from its Secret if the spec names another Secret than before, or if the last read is
+    /// old.</summary>
     public async Task RefreshAsync(
         IKubernetesClient client, ClusterLayout layout, DateTimeOffset now, CancellationToken cancellationToken)
     {
-        // A simple token names a log index. A restored cluster would wait for that index instead of refusing it.
-        if (layout.Cluster.Status?.ClusterId is var id && id != _clusterId)
+        // A restore gives the cluster a new ID and a new log. etcd's simple tokens name an index of the log, and the
+        // restored cluster would wait for that index instead of refusing an old token.
+        string? clusterId = layout.Cluster.Status?.ClusterId;
+        if (clusterId != _clusterId)
             Login?.ForgetToken();
-        _clusterId = id;
+        _clusterId = clusterId;
 
         var wanted = LoginSecret.OfOperator(layout);
-        bool isAwaited = layout.IsAuthManaged && Login is null;
+        bool awaitsGeneratedSecret = layout.IsAuthManaged && Login is null;
         DateTimeOffset due = layout.Defaults.Pace.NextRead(layout.Uid, _readAt, ReadAgainAfter);
-        if (wanted == _secret && now < due && !isAwaited)
+        if (wanted == _secret && now < due && !awaitsGeneratedSecret)
             return;
 
         V1Secret? secret = wanted is null
             ? null
             : await client.GetAsync<V1Secret>(wanted.Name, layout.Namespace, cancellationToken);
-        (_secret, _secretProblem, _readAt) = (wanted, wanted?.ProblemOf(secret), now);
+        _secret = wanted;
+        _secretProblem = wanted?.ProblemOf(secret);
+        _readAt = now;
         (string User, string Password)? read = wanted?.Read(secret);
         if (read != Login?.Credentials)
         {
             _former = Login?.LastAccepted ?? _former;
-            Login = read is var (user, password) ? new MemberLogin(user, password) : null;
+            Login = read is { } credentials ? new MemberLogin(credentials.User, credentials.Password) : null;
         }
 
         if (Login is null || !layout.IsAuthManaged)
             return;
 
-        // With one of these, the operator can give its own user the password that the Secret now has.
+        // After a change of the Secret, the cluster does not know the new password yet. The operator then logs in with
+        // its former password or as root, and gives its own user the new password.
         var root = new LoginSecret(GeneratedLogins.RootSecret(layout));
-        var ofRoot = root.Read(await client.GetAsync<V1Secret>(root.Name, layout.Namespace, cancellationToken));
-        Login.Spares = [.. new[] { _former, ofRoot }.OfType<(string, string)>()];
+        V1Secret? rootSecret = await client.GetAsync<V1Secret>(root.Name, layout.Namespace, cancellationToken);
+        Login.Spares = [.. new[] { _former, root.Read(rootSecret) }.OfType<(string, string)>()];
     }
 
-    /// <summary>Returns the message for the status. The next reconcile rereads the Secret.</summary>
+    /// <summary>Notes that the cluster has denied the operator access, so that the next pass reads the Secret again.
+    /// Returns the message for the status, with advice.</summary>
     public string OnDenied(ClusterLayout layout, TlsCredentials? trust, string error)
     {
         _readAt = default;
         return $"Authentication is enabled, and the operator was denied access ({error}). {Advice(layout, trust)}";
     }
 
-    /// <summary>Returns the advice if the etcd to be adopted refuses the operator. The next reconcile rereads the
-    /// Secret.</summary>
+    /// <summary>Notes that the etcd cluster which is to be adopted has denied the operator access, so that the next
+    /// pass reads the Secret again. Returns the advice for the status.</summary>
     public string OnDeniedBySource(ClusterLayout layout)
     {
         _readAt = default;

@@ -8,7 +8,9 @@ using Kv.Operator.Resources.MemberPods;
 
 namespace Kv.Operator.Clusters.Observing.Readers;
 
-/// <summary>Keeps the settings behind each template hash that a member runs or may return to.</summary>
+/// <summary>Reads and writes the list of pod templates. A template is the hash of a member's desired pod, with the
+/// settings from which that pod is built. The list lets a member return to the settings with which it has last served.
+/// </summary>
 internal static class PodTemplates
 {
     private static readonly string[] AccessFlags = ["auth-token=", "-crl-", "-allowed-", "cipher-suites", "--tls-"];
@@ -19,7 +21,8 @@ internal static class PodTemplates
         "spec.pod.initContainers", "spec.pod.volumes",
     ];
 
-    /// <summary>The stored templates, those of the pods, and last the desired one.</summary>
+    /// <summary>Returns all known templates: those that the status stores, those of the existing pods, and as the last
+    /// one the desired template. The list is empty if the spec is invalid or the cluster has not formed.</summary>
     public static IReadOnlyList<PodTemplate> Read(
         ClusterLayout layout, DesiredCluster desired, ObservedCluster observed, IReadOnlyList<V1Pod> pods)
     {
@@ -39,6 +42,9 @@ internal static class PodTemplates
         {
             if (all.Exists(each => each.Hash == found.Template))
                 continue;
+
+            // The status lacks this pod's template. If known settings build the same pod, the pod gets those settings.
+            // Otherwise variant settings are read from the pod itself, and count as the oldest.
             V1Pod pod = pods.First(each => each.Uid() == found.Uid);
             int source = all.FindIndex(each => each.BuildsAs == pod.GetAnnotation(Names.TemplateHash));
             if (source >= 0)
@@ -52,16 +58,17 @@ internal static class PodTemplates
 
         PodTemplate Compare(PodTemplate template)
         {
-            ClusterLayout its = layout.WithTemplate(template.Settings) ?? layout;
+            ClusterLayout variant = layout.WithTemplate(template.Settings) ?? layout;
             return template with
             {
-                Access = AccessOf(its),
-                HasMoreMemory = MemoryLimitOf(its, hasDefaultMemory) > MemoryLimitOf(layout, hasDefaultMemory),
+                Access = AccessOf(variant),
+                HasMoreMemory = MemoryLimitOf(variant, hasDefaultMemory) > MemoryLimitOf(layout, hasDefaultMemory),
             };
         }
     }
 
-    /// <summary>Drops the templates that no member needs.</summary>
+    /// <summary>Returns the templates to store in the status: the desired template, and each template that a member
+    /// runs or has last served with.</summary>
     public static KvPodTemplate[] Write(PlanContext context) =>
     [
         .. context.Observed.Templates
@@ -70,38 +77,60 @@ internal static class PodTemplates
             .Select(each => new KvPodTemplate { Hash = each.Hash, Spec = each.Settings }),
     ];
 
+    /// <summary>Builds the template for earlier settings, with their differences from the wanted template. Returns null
+    /// if the settings cannot be used to build a pod.</summary>
     private static PodTemplate? Describe(ClusterLayout layout, string hash, string settings, PodTemplate wanted)
     {
         if (layout.WithTemplate(settings) is not { } earlier)
             return null;
+
         string[] changes = MemberSettings.Differences(settings, wanted.Settings);
         return new PodTemplate(hash, settings)
         {
             BuildsAs = MemberPod.HashOf(earlier),
             QuotaBytes = earlier.QuotaBytes,
-            Changes = MemberSettings.IsFromPod(settings) ? "" : string.Join(", ", changes.Select(
-                field => field == "spec.image" && layout.Spec.Version is not null ? "spec.version" : field)),
-            HasOtherPlacement = changes.Any(
-                change => PlacementFields.Any(field => change.StartsWith(field, StringComparison.Ordinal))),
-            IsTooOld = Releases.EtcdVersionOf(VersionSteps.OfImage(earlier.MemberImage)) is { } version &&
-                VersionSteps.Parse(layout.Cluster.Status.DataVersion) is { } data &&
-                VersionSteps.IsLater(data, version),
+            Changes = MemberSettings.IsFromPod(settings) ? "" : ListForUser(changes, layout.Spec),
+            HasOtherPlacement = changes.Any(AffectsPlacement),
+            IsTooOld = IsTooOldForData(earlier.MemberImage, layout.Cluster.Status.DataVersion),
         };
+    }
+
+    /// <summary>Joins the names of the changed fields. A changed image is named spec.version if the user chooses the
+    /// image through that field.</summary>
+    private static string ListForUser(string[] changes, KvClusterSpec spec)
+    {
+        string imageField = spec.Version is null ? "spec.image" : "spec.version";
+        return string.Join(", ", changes.Select(field => field == "spec.image" ? imageField : field));
+    }
+
+    private static bool AffectsPlacement(string changedField) =>
+        PlacementFields.Any(field => changedField.StartsWith(field, StringComparison.Ordinal));
+
+    /// <summary>Whether the cluster's data has a later etcd version than the image implements. The result is false if
+    /// either version is unknown.</summary>
+    private static bool IsTooOldForData(string image, string? dataVersion)
+    {
+        if (Releases.EtcdVersionOf(VersionSteps.OfImage(image)) is not { } ofImage)
+            return false;
+        return VersionSteps.Parse(dataVersion) is { } ofData && VersionSteps.IsLater(ofData, ofImage);
     }
 
     private static long MemoryLimitOf(ClusterLayout layout, bool hasDefaultMemory)
     {
         V1ResourceRequirements? resources = layout.Spec.Resources;
-        if (ObservedStateReader.BytesOf(resources?.Limits, "memory") is > 0 and var limit)
+        long limit = ObservedStateReader.BytesOf(resources?.Limits, "memory");
+        if (limit > 0)
             return limit;
         bool getsDefault = hasDefaultMemory && ObservedStateReader.BytesOf(resources?.Requests, "memory") == 0;
         return getsDefault ? StoreSizing.DefaultMemoryMebibytes(layout.QuotaBytes) << 20 : long.MaxValue;
     }
 
-    /// <summary>The flags that decide who gets in, and the sources of the files that they name.</summary>
-    private static string AccessOf(ClusterLayout its)
+    /// <summary>Returns a text that is equal for two templates if their members admit the same tokens and certificates.
+    /// The text has the flags that control access, and the Secrets or ConfigMaps from which the files in those flags
+    /// come.</summary>
+    private static string AccessOf(ClusterLayout variant)
     {
-        V1PodSpec pod = MemberPod.Build(its, "member", PodStart.Resume, "", isServing: false).Spec;
+        V1PodSpec pod = MemberPod.Build(variant, "member", PodStart.Resume, "", isServing: false).Spec;
         V1Container node = pod.Containers[0];
         string[] flags =
             [.. node.Args.Where(flag => AccessFlags.Any(part => flag.Contains(part, StringComparison.Ordinal)))];

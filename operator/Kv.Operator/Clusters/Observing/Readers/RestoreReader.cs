@@ -11,7 +11,8 @@ internal static class RestoreReader
 {
     public static bool IsOver(V1KvRestore restore) => restore.Status.Phase >= RestorePhase.Done;
 
-    /// <summary>Whether a promotion has passed the point up to which it can be called off.</summary>
+    /// <summary>Whether a KvRestore promotes a standby and has passed the point up to which the promotion can be called
+    /// off.</summary>
     public static bool IsCommitted(V1KvRestore restore) => restore.Status.ObservedUid == restore.Uid() &&
         restore is { Spec.From.Standby: not null, Status.Phase: RestorePhase.Switching };
 
@@ -19,22 +20,38 @@ internal static class RestoreReader
         restore.Status is { Plan.Id: { } id } && restore.Spec.Confirm == id &&
         restore.Status.ObservedUid == restore.Uid();
 
-    /// <summary>The recover annotation for which the operator created this KvRestore; null if a user created
-    /// it.</summary>
+    /// <summary>Returns the request in the cluster's recover annotation for which the operator has created this
+    /// KvRestore; null if a user has created the KvRestore.</summary>
     public static RecoveryRequest? RequestOf(V1KvRestore restore) =>
         RecoveryRequest.Read(restore.GetAnnotation(Names.Recover));
 
-    /// <summary>Whether the restore is still requested. Deleting the KvRestore withdraws it, and so does removing or
-    /// changing the recover annotation that created it. A change to a value that was already handled does not, because
-    /// such a value comes from an old manifest.</summary>
-    public static bool IsAsked(V1KvRestore restore, ClusterLayout layout) =>
-        restore.DeletionTimestamp() is null && restore.Spec.CallOff != true &&
-        (RequestOf(restore) is not { } own || (layout.RecoveryRequest is { } request && (request.Text == own.Text ||
-            (layout.Cluster.Status.RecoverRequest?.RestoreUid == restore.Uid() && WasHandled(request, layout)))));
+    /// <summary>Whether a restore is still requested. Deleting the KvRestore or setting spec.callOff withdraws the
+    /// request. So does removing or changing the recover annotation for which the KvRestore was created.</summary>
+    public static bool IsAsked(V1KvRestore restore, ClusterLayout layout)
+    {
+        if (restore.DeletionTimestamp() is not null || restore.Spec.CallOff == true)
+            return false;
+        if (RequestOf(restore) is not { } original)
+            return true;
+        if (layout.RecoveryRequest is not { } present)
+            return false;
+        if (present.Text == original.Text)
+            return true;
 
-    public static bool WasHandled(RecoveryRequest request, ClusterLayout layout) =>
-        layout.Cluster.Status is { } status && (status.RecoverRequest?.Handled?.Contains(request.Hash) == true ||
-            status.Recovery?.Request == request.Text || status.LastRecovery?.Request == request.Text);
+        // A change of the annotation to a value that was already handled withdraws nothing, because such a value comes
+        // from an old manifest.
+        bool isCurrentRestore = layout.Cluster.Status.RecoverRequest?.RestoreUid == restore.Uid();
+        return isCurrentRestore && WasHandled(present, layout);
+    }
+
+    /// <summary>Whether the cluster's status shows that the operator has already acted on this value of the recover
+    /// annotation.</summary>
+    public static bool WasHandled(RecoveryRequest request, ClusterLayout layout)
+    {
+        KvClusterStatus? status = layout.Cluster.Status;
+        bool isListed = status?.RecoverRequest?.Handled?.Contains(request.Hash) == true;
+        return isListed || status?.Recovery?.Request == request.Text || status?.LastRecovery?.Request == request.Text;
+    }
 
     public static RecoverySource SourceOf(V1KvRestore restore) => restore.Spec.From switch
     {
@@ -45,25 +62,31 @@ internal static class RestoreReader
         _ => RecoverySource.OldVolumes,
     };
 
-    /// <summary>Whether the restore may run only while the cluster has no quorum. This includes a snapshot named in the
-    /// recover annotation, because that request is confirmed before the user has seen a plan.</summary>
+    /// <summary>Whether a restore may run only while the cluster has no quorum. That holds for a restore from a
+    /// surviving member. It also holds for a snapshot that the recover annotation names, because the annotation
+    /// confirms the restore before the user has seen a plan.</summary>
     public static bool NeedsQuorumLoss(V1KvRestore restore) =>
         restore.Spec.From.Survivor is not null || RequestOf(restore)?.From.Snapshot is not null;
 
-    /// <summary>The restores that the planner may begin. A confirmation counts only once observedGeneration shows that
-    /// the restore controller has seen it and its final checks have passed.</summary>
-    public static ObservedRestore[] Confirmed(IEnumerable<V1KvRestore> restores, ClusterLayout layout) =>
-    [
-        .. restores.Where(each => each.Status.Basis is not null && !IsOver(each) && IsConfirmed(each))
-            .Where(each => each.Status.ObservedGeneration == each.Generation() && IsAsked(each, layout))
-            .Where(each => each.Spec.From.Standby is null).Concat(restores.Where(IsCommitted)).Select(Read),
-    ];
+    /// <summary>Returns the restores that the planner may begin. The confirmation of a restore counts only once
+    /// status.observedGeneration shows that the restore's controller has seen it and has passed its final checks. The
+    /// promotion of a standby counts only once it is committed.</summary>
+    public static ObservedRestore[] Confirmed(IReadOnlyList<V1KvRestore> restores, ClusterLayout layout)
+    {
+        IEnumerable<V1KvRestore> confirmed = restores
+            .Where(each => each.Status.Basis is not null && !IsOver(each) && IsConfirmed(each))
+            .Where(each => each.Status.ObservedGeneration == each.Generation() && IsAsked(each, layout));
+        IEnumerable<V1KvRestore> withoutPromotions = confirmed.Where(each => each.Spec.From.Standby is null);
+        return [.. withoutPromotions.Concat(restores.Where(IsCommitted)).Select(Read)];
+    }
 
-    /// <param name="restore">A KvRestore whose status.basis is set.</param>
+    /// <summary>Converts a KvRestore to the planner's model. The KvRestore must already have a plan, so that its
+    /// status.basis is set.</summary>
     public static ObservedRestore Read(V1KvRestore restore)
     {
         KvRestoreBasis basis = restore.Status.Basis!;
-        var recovery = new RecoveryRecord(RequestOf(restore)?.Text ?? $"kvr/{restore.Name()}", basis.Recovery ?? 0)
+        string request = RequestOf(restore)?.Text ?? $"kvr/{restore.Name()}";
+        var recovery = new RecoveryRecord(request, basis.Recovery ?? 0)
         {
             Source = SourceOf(restore),
             Member = basis.Member ?? "",
@@ -87,11 +110,11 @@ internal static class RestoreReader
         if (layout.RecoveryRequest is not { } request)
             return null;
         KvRecoverRequestStatus? status = layout.Cluster.Status?.RecoverRequest;
-        bool isJudged = status?.Value == request.Text;
+        bool isExamined = status?.Value == request.Text;
         return new AnnotatedRequest(request.Text)
         {
-            Problem = isJudged ? status!.Problem : null,
-            IsHarmless = request.IsDryRun || (isJudged ? status!.Ignored == true : WasHandled(request, layout)),
+            Problem = isExamined ? status!.Problem : null,
+            IsHarmless = request.IsDryRun || (isExamined ? status!.Ignored == true : WasHandled(request, layout)),
         };
     }
 }

@@ -7,10 +7,12 @@ using Kv.Operator.Resources.ToolPods;
 
 namespace Kv.Operator.Clusters.Observing.Readers;
 
-/// <summary>Adds to the planner's model whether a pod or claim was restored or copied by another tool.</summary>
+/// <summary>Adds to the planner's model of a pod or a claim whether another tool, such as Velero, has restored or
+/// copied that object.</summary>
 internal static class RestoredObjectReader
 {
-    /// <summary>Stands for the cluster ID of a claim that has none of the operator's annotations.</summary>
+    /// <summary>The value that takes the place of the cluster ID for a copied claim if the operator cannot tell which
+    /// cluster wrote its data.</summary>
     private const ulong UnknownCluster = ulong.MaxValue;
 
     public static ObservedPod Add(ObservedPod read, V1Pod pod, ClusterLayout layout) => read with
@@ -23,16 +25,21 @@ internal static class RestoredObjectReader
 
     public static ObservedVolume Add(ObservedVolume read, V1PersistentVolumeClaim claim, ClusterLayout layout)
     {
-        // A clone under another name has the labels and annotations of its source.
+        // A claim without a member's name is not this cluster's, even if it was cloned with the labels and annotations
+        // of a member's claim.
         if (!layout.IsMemberClaim(claim.Name()))
             return read with { IsOurs = false, IsLeftOver = false };
 
         ulong copyOf = read.MarkedFor == 0 ? RecordConverter.ParseId(claim.GetAnnotation(Names.CopyOf)) : 0;
         long revision = long.TryParse(claim.GetAnnotation(Names.CopiedRevision), out long copied) ? copied : 0;
         read = read with { CopyOf = copyOf, CopiedRevision = revision };
-        if (read.IsLeftOver && copyOf != 0)
-            return AsCopy(read) with { MarkedFor = copyOf }; // Its KvCluster was deleted before it had formed.
 
+        // An earlier KvCluster chose this claim as the copy to start from, but was deleted before it had formed.
+        if (read.IsLeftOver && copyOf != 0)
+            return AsCopy(read) with { MarkedFor = copyOf };
+
+        // The annotation "home" says in which claim and volume the data was written. If the claim is now another one,
+        // its data is a copy.
         var here = ClaimHome.Of(layout, claim);
         var home = ClaimHome.Read(claim);
         bool isFromVelero = claim.GetLabel(Names.VeleroRestore) is not null;
@@ -56,14 +63,18 @@ internal static class RestoredObjectReader
         if (isAtHome)
             return read;
 
-        // In a cluster that has formed, the copy stays its member's volume, so that the member is replaced.
+        // The claim holds a copy of the data. If the cluster has formed, the claim still counts as its member's volume,
+        // so that the plan replaces that member.
         bool staysOurs = read.IsOurs && (read.IsRetained || layout.Cluster.Status?.ClusterId is not null);
         return staysOurs ? read with { Origin = VolumeOrigin.Copy } : AsCopy(read);
     }
 
-    /// <summary>Whether Velero has yet to fill the pod's volume.</summary>
+    /// <summary>Whether the pod has an init container that waits for Velero to fill its volume, and that container has
+    /// not succeeded yet.</summary>
     public static bool IsFilling(V1Pod pod) => (pod.Spec.InitContainers ?? []).Any(step => IsRestoring(pod, step.Name));
 
+    /// <summary>Returns when the init container that detaches copied data from its original cluster has succeeded. The
+    /// result is the largest possible time while that container makes its first attempt, and otherwise null.</summary>
     private static DateTimeOffset? DetachedAt(V1Pod pod) =>
         pod.Status.InitContainerStatuses?.FirstOrDefault(each => each.Name == VolumePreparation.DetachContainer) switch
         {
@@ -79,7 +90,8 @@ internal static class RestoredObjectReader
         pod.Status.InitContainerStatuses?.FirstOrDefault(status => status.Name == step)
             is not { State.Terminated.ExitCode: 0 };
 
-    /// <summary>Proves the origin of a claim that lacks the home annotation, if it still has its cluster's UID.
+    /// <summary>Whether the data of a claim that lacks the home annotation was written in this place. That can be
+    /// proven only if the claim still names the UID of its KvCluster, because a cluster's ID is derived from that UID.
     /// </summary>
     private static bool WasFormedHere(ObservedVolume read, V1PersistentVolumeClaim claim, ClusterLayout layout) =>
         ClusterIds.WasFormedBy(read.MarkedFor, layout, claim.GetAnnotation(Names.ClusterUid));

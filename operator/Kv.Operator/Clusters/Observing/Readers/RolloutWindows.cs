@@ -3,13 +3,17 @@ using Kv.Operator.Clusters.Configuration.Times;
 
 namespace Kv.Operator.Clusters.Observing.Readers;
 
-/// <summary>Reads spec.rolloutWindows.</summary>
+/// <summary>Reads spec.rolloutWindows, the recurring periods in which the operator may restart members for a rolling
+/// update.</summary>
 internal static class RolloutWindows
 {
-    /// <summary>When the next window opens; null if one is open, or there are none.</summary>
+    /// <summary>Returns when the next rollout window opens; null if a window is open now, or if the spec has no
+    /// windows.</summary>
     /// <exception cref="FormatException">A window is invalid.</exception>
     public static DateTimeOffset? NextOpening(KvClusterSpec spec, DateTimeOffset now)
     {
+        // The search for each window's opening starts one window length ago, so that it also finds a window that is
+        // still open.
         DateTimeOffset? first = spec.RolloutWindows?.Min(window => CronSchedule.Parse(window.Schedule, window.TimeZone)
             .Next(now - LengthOf(window)));
         return first > now ? first : null;

@@ -7,8 +7,9 @@ using Kv.Operator.Resources.MemberPods;
 
 namespace Kv.Operator.Clusters.Observing.Readers;
 
-/// <summary>Reads the settings from a pod whose template the status lacks: an earlier operator made it, or the status
-/// was lost. Webhooks add to pods, so sidecars, variables and metadata count only if the spec names them too.</summary>
+/// <summary>Reconstructs a member's settings from its pod. That is needed if the status lacks the pod's template,
+/// because an earlier operator created the pod or because the status was lost. Admission webhooks add to pods, so a
+/// sidecar, a variable, a label or an annotation counts only if the present spec names it too.</summary>
 internal static class RunningSettings
 {
     private const string QuotaFlag = "--quota-backend-bytes=";
@@ -36,20 +37,24 @@ internal static class RunningSettings
         });
     }
 
-    private static SchedulingSpec SchedulingOf(V1PodSpec pod, SchedulingSpec present) => new()
+    private static SchedulingSpec SchedulingOf(V1PodSpec pod, SchedulingSpec present)
     {
-        NodeSpread = pod.Affinity?.PodAntiAffinity?.RequiredDuringSchedulingIgnoredDuringExecution is null
-            ? SpreadRule.Preferred
-            : SpreadRule.Required,
-        ZoneSpread = present.ZoneSpread,
-        NodeSelector = pod.NodeSelector,
-        Tolerations = pod.Tolerations,
-        Affinity = present.Affinity is null || pod.Affinity is null ? null : JsonOf(pod.Affinity),
-        PriorityClassName = pod.PriorityClassName,
-        ServiceAccountName = pod.ServiceAccountName,
-    };
+        bool needsOwnNode = pod.Affinity?.PodAntiAffinity?.RequiredDuringSchedulingIgnoredDuringExecution is not null;
+        bool hasCustomAffinity = present.Affinity is not null && pod.Affinity is not null;
+        return new SchedulingSpec
+        {
+            NodeSpread = needsOwnNode ? SpreadRule.Required : SpreadRule.Preferred,
+            ZoneSpread = present.ZoneSpread,
+            NodeSelector = pod.NodeSelector,
+            Tolerations = pod.Tolerations,
+            Affinity = hasCustomAffinity ? JsonOf(pod.Affinity!) : null,
+            PriorityClassName = pod.PriorityClassName,
+            ServiceAccountName = pod.ServiceAccountName,
+        };
+    }
 
-    /// <summary>Options, compaction and JWTs become plain flags.</summary>
+    /// <summary>Reconstructs spec.pod from a pod. The fields of the spec that only set flags of kv-node, such as its
+    /// options, compaction and JWTs, are not reconstructed. Their flags go into spec.pod.flags instead.</summary>
     private static PodSpec ExtrasOf(V1PodSpec pod, V1Container node, PodSpec? present)
     {
         V1Container[] sidecars = Named(pod.Containers, present?.Containers);

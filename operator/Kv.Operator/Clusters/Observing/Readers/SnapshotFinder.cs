@@ -14,8 +14,10 @@ namespace Kv.Operator.Clusters.Observing.Readers;
 /// <summary>Locates the snapshot or the archive for a restore, and checks that it can be read.</summary>
 public sealed class SnapshotFinder(IKubernetesClient client)
 {
-    /// <summary>Finds the source of a cluster that has yet to form.</summary>
-    /// <returns>The source or a problem; both are null if none is needed.</returns>
+    /// <summary>Finds the snapshot or archive from which a cluster that has not formed yet restores its data.
+    /// </summary>
+    /// <returns>Either the source, or the problem that makes it unusable. Both are null if the cluster restores
+    /// nothing.</returns>
     public async Task<(RestoreSource? Source, string? Problem)> FindAsync(
         ClusterLayout layout, ClusterRecord record, DateTimeOffset now, CancellationToken cancellationToken)
     {
@@ -29,20 +31,25 @@ public sealed class SnapshotFinder(IKubernetesClient client)
             { Request: var request } => FindInArchiveAsync(layout, TriedMomentOf(layout, request), cancellationToken),
         });
 
-        if (source is not null && record.Recovery is null && layout.Spec.Bootstrap?.FromSnapshot is { } desired)
+        if (source is null)
+            return (null, problem);
+
+        if (record.Recovery is null && layout.Spec.Bootstrap?.FromSnapshot is { } desired)
         {
             source = source with { BucketAsOf = desired.BucketAsOf };
             if (desired.NewRevision is { } at)
                 return (source with { NewRevision = at }, null);
         }
 
-        // The clock-based revision applies only with the default bump. An explicit bumpRevision is used exactly.
-        return source?.BumpRevision == SnapshotSource.DefaultBump
+        // With the default bump, the restored cluster starts at a revision that is derived from the clock, so that the
+        // revision is higher than any that the clients have seen. A bumpRevision that the user has set is used exactly.
+        return source.BumpRevision == SnapshotSource.DefaultBump
             ? (source with { NewRevision = RevisionFloor.At(now) + source.RevisionLead }, null)
             : (source, problem);
     }
 
-    /// <summary>Finds a moment of the cluster's own archive.</summary>
+    /// <summary>Returns the source that restores the cluster's own archive up to the given moment, or the problem that
+    /// prevents such a restore.</summary>
     public async Task<(RestoreSource? Source, string? Problem)> FindInArchiveAsync(
         ClusterLayout layout, ArchiveOrigin moment, CancellationToken cancellationToken)
     {
@@ -75,7 +82,8 @@ public sealed class SnapshotFinder(IKubernetesClient client)
             : (null, $"The KvSnapshot {name} has an invalid location, {snapshot.Status.Location}.");
     }
 
-    /// <summary>A recovery that an earlier operator began uses the timeline that its dry run chose.</summary>
+    /// <summary>Returns the moment of the archive to which a recovery that an earlier operator has begun must restore.
+    /// Such a recovery uses the timeline that its dry run has chosen.</summary>
     private static ArchiveOrigin TriedMomentOf(ClusterLayout layout, string request)
     {
         ArchiveOrigin moment = RecoveryRequest.Read(request)?.From.Archive ?? new ArchiveOrigin();
@@ -165,7 +173,8 @@ public sealed class SnapshotFinder(IKubernetesClient client)
         };
     }
 
-    /// <summary>The snapshot's status.location is a URL for a bucket and a path for a volume.</summary>
+    /// <summary>Builds the source from a KvSnapshot's status.location, which is a URL for a bucket and a path for a
+    /// volume. Returns null if that location is not in the snapshot's destination.</summary>
     private static RestoreSource? SourceOf(V1KvSnapshot snapshot, long bump)
     {
         string location = snapshot.Status.Location!;

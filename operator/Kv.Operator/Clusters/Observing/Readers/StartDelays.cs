@@ -6,13 +6,14 @@ using Kv.Operator.Resources.Pods;
 
 namespace Kv.Operator.Clusters.Observing.Readers;
 
-/// <summary>Explains why the kubelet has not started a member. Only events report a failure to mount a volume, to set
-/// up the network or to pass a sidecar's startup probe.</summary>
+/// <summary>Explains why the kubelet has not started a member. This class reads the pod's events, because only events
+/// report a failure to mount a volume, to set up the network or to pass a sidecar's startup probe.</summary>
 public sealed class StartDelays
 {
     private const int TextMax = 500;
 
-    /// <summary>A normal start takes less time. It is also the interval between queries for events.</summary>
+    /// <summary>The time after which a pod that has not started is looked into, because a normal start takes less time.
+    /// This is also the interval between two queries for the pod's events.</summary>
     private static readonly TimeSpan Usual = TimeSpan.FromSeconds(10);
 
     /// <summary>After this time, a pod counts as stuck even if the kubelet has reported no warning.</summary>
@@ -38,21 +39,25 @@ public sealed class StartDelays
             _warnings.Add((observed.Uid, await LastWarningAsync(pod, client, cancellationToken), now));
         string? warning = _warnings.Find(each => each.Pod == observed.Uid).Text;
 
-        // A restore may take hours, and earlier warnings are outdated once it runs.
-        V1ContainerStatus? step = pod.Status.InitContainerStatuses?.FirstOrDefault(each =>
-            ObservedStateReader.IsNativeSidecar(pod, each) ? each.Started != true : each.State?.Terminated is null);
-        if (step is { State.Running: not null } && !ObservedStateReader.IsNativeSidecar(pod, step))
+        // An init container that runs is no problem, because a restore may take hours. Any warning is then from before
+        // that container started, and is left out.
+        V1ContainerStatus? step = pod.Status.InitContainerStatuses?.FirstOrDefault(each => HoldsUpStart(pod, each));
+        if (step is { State.Running: not null } && !PodProblems.IsNativeSidecar(pod, step))
             return observed with { ProblemText = $"its init container {step.Name} has not finished" };
 
         string state = unpulled ?? StateOf(pod, step);
+        bool isStuck = warning is not null || now - observed.CreatedAt >= Stuck;
         return observed with
         {
-            Problem = warning is not null || now - observed.CreatedAt >= Stuck
-                ? PodProblem.NotStarting
-                : PodProblem.None,
+            Problem = isStuck ? PodProblem.NotStarting : PodProblem.None,
             ProblemText = warning is null ? state : $"{state}; the kubelet reports {warning}",
         };
     }
+
+    /// <summary>Whether the later containers of a pod wait for this init container. They wait until a native sidecar
+    /// has started, and until any other init container has ended.</summary>
+    private static bool HoldsUpStart(V1Pod pod, V1ContainerStatus init) =>
+        PodProblems.IsNativeSidecar(pod, init) ? init.Started != true : init.State?.Terminated is null;
 
     private static string StateOf(V1Pod pod, V1ContainerStatus? step)
     {
@@ -86,7 +91,7 @@ public sealed class StartDelays
         }
         catch (KubernetesException)
         {
-            return null; // Events only improve the message, and a hand-written role may not allow listing them.
+            return null; // Events only improve the message, and a custom RBAC role may not allow listing them.
         }
     }
 

@@ -3,17 +3,21 @@ using Kv.Operator.Members;
 
 namespace Kv.Operator.Clusters.Observing.Trends;
 
-/// <summary>Compares successive metrics of one member, to tell whether it is catching up or stuck. The first sample has
-/// nothing to be compared with and may count as progress, so that a new operator interrupts no transfer.</summary>
+/// <summary>Compares successive samples of one member's metrics, to tell whether the member is catching up with the
+/// leader or is stuck. The first sample may count as progress although there is nothing to compare it with, so that an
+/// operator that has just started does not interrupt the transfer of a snapshot.</summary>
 internal sealed class CatchUpWatch
 {
-    /// <summary>A member that begins again and again keeps receiving bytes, but never catches up.</summary>
+    /// <summary>The number of snapshot transfers after which receiving more bytes no longer counts as progress. A
+    /// member whose transfer starts over again and again keeps receiving bytes, but never catches up.</summary>
     private const int AttemptsMax = 5;
 
-    /// <summary>Changes of the leader can explain fewer failed transfers.</summary>
+    /// <summary>The number of failed snapshot transfers in a row from which a member counts as unable to receive a
+    /// snapshot. Fewer failures can be explained by changes of the leader.</summary>
     private const int FailuresMax = 3;
 
-    /// <summary>How long the transfers may take if the member's image does not count their bytes.</summary>
+    /// <summary>The time for which snapshot transfers count as progress if the member's release does not report how
+    /// many bytes it has received.</summary>
     private static readonly TimeSpan UncountedMax = TimeSpan.FromHours(1);
 
     private CatchUpMetrics? _last;
@@ -26,14 +30,16 @@ internal sealed class CatchUpWatch
 
     public DateTimeOffset? AdvancedAt { get; private set; }
 
-    /// <summary>Describes the latest progress.</summary>
+    /// <summary>A clause for the status that describes the member's latest progress.</summary>
     public string Text { get; private set; } = "";
 
-    /// <summary>The size of the database that the member keeps until it has received all of a snapshot.</summary>
+    /// <summary>The size of the member's present database. The member keeps that database until it has received a whole
+    /// snapshot, so its volume needs room for both.</summary>
     public long StoreBytes => _last?.StoreBytes ?? 0;
 
     public bool FailsToReceive => _failures >= FailuresMax;
 
+    /// <summary>Compares a new sample of the member's metrics with the last sample, and notes any progress.</summary>
     /// <param name="furthest">The highest Raft index of any member.</param>
     public void Add(CatchUpMetrics sample, long furthest, DateTimeOffset now)
     {
@@ -55,12 +61,22 @@ internal sealed class CatchUpWatch
             ? bytes > (last.SnapshotBytes ?? 0)
             : sample.IsBusy && now - _receivingSince < UncountedMax;
         if (isReceiving)
-            (AdvancedAt, Text, _lowestLag) = (now, ProgressText.OfSnapshot(sample.SnapshotBytes ?? 0), long.MaxValue);
+        {
+            AdvancedAt = now;
+            Text = ProgressText.OfSnapshot(sample.SnapshotBytes ?? 0);
+            _lowestLag = long.MaxValue;
+        }
         else if (lag > (long)PlanContext.LagMax && lag < _lowestLag)
-            (AdvancedAt, Text, _lowestLag) = (now, ProgressText.OfLag(lag), lag);
+        {
+            AdvancedAt = now;
+            Text = ProgressText.OfLag(lag);
+            _lowestLag = lag;
+        }
     }
 
-    /// <param name="wasDiskFull">A snapshot that fills the volume can leave no room for the log.</param>
+    /// <summary>Notes a restart of the member, which ends any snapshot transfer.</summary>
+    /// <param name="wasDiskFull">Whether the member exited because its disk was full. That counts as a failed transfer,
+    /// because a snapshot that fills the volume leaves no room for the log.</param>
     public void OnRestart(bool wasDiskFull)
     {
         CountAttempts(ended: 1, bytes: 0);
@@ -68,15 +84,21 @@ internal sealed class CatchUpWatch
             _failures++;
     }
 
-    /// <summary>The leader retries at once, so a brief fault can use up all attempts. They are forgiven when a transfer
-    /// gets twice as far as any of them, which can happen only a few times.</summary>
+    /// <summary>Counts the snapshot transfers that have ended. The leader retries a transfer at once, so a brief
+    /// problem can use up all attempts. The count therefore starts over when a transfer gets twice as far as any
+    /// earlier transfer, which can happen only a few times.</summary>
     private void CountAttempts(long ended, long bytes)
     {
         _attempts += ended;
         _attemptBytes += bytes;
         if (ended > 0)
-            (_furthestAttemptBytes, _attemptBytes) = (Math.Max(_furthestAttemptBytes, _attemptBytes), 0);
+        {
+            _furthestAttemptBytes = Math.Max(_furthestAttemptBytes, _attemptBytes);
+            _attemptBytes = 0;
+        }
         else if (_attemptBytes > 2 * _furthestAttemptBytes)
+        {
             _attempts = 0;
+        }
     }
 }

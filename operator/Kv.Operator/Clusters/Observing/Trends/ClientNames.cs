@@ -11,7 +11,9 @@ public sealed class ClientNames
 
     private Dictionary<string, string> _names = [];
 
-    /// <param name="within">Clients that have been absent for longer are left out.</param>
+    /// <summary>Returns the clients that the members have recently seen, each named by its address and, if known, its
+    /// pod.</summary>
+    /// <param name="within">Clients that no member has seen within this time are left out.</param>
     public async Task<IReadOnlyList<PortUser>> ReadAsync(
         IKubernetesClient client,
         string @namespace,
@@ -38,18 +40,20 @@ public sealed class ClientNames
         return [.. users.Select(user => user with { Name = names[user.Name] })];
     }
 
-    /// <returns>Null if the operator may not list these pods.</returns>
+    /// <summary>Describes an IP address together with the running pod that has it. If there is no single such pod, the
+    /// result is the address alone.</summary>
+    /// <returns>Null if the pods cannot be listed, for example because the operator lacks the permission.</returns>
     private static async Task<string?> FindAsync(
         IKubernetesClient client, string? @namespace, string address, CancellationToken cancellationToken)
     {
         var options = new ListOptions { Namespace = @namespace, FieldSelector = $"status.podIP={address}" };
         try
         {
-            // Pods on the host network share their address.
-            return (await client.ListPageAsync<V1Pod>(options, cancellationToken)).Items
-                .Where(pod => pod.Status.PodIP == address && pod.Status.Phase == "Running").ToArray() is [var only]
-                ? $"{address} (pod {only.Namespace()}/{only.Name()})"
-                : address;
+            KubernetesList<V1Pod> page = await client.ListPageAsync<V1Pod>(options, cancellationToken);
+            V1Pod[] pods = [.. page.Items.Where(pod => pod.Status.PodIP == address && pod.Status.Phase == "Running")];
+
+            // Several pods on the host network can share one address, and then none of them is named.
+            return pods is [var only] ? $"{address} (pod {only.Namespace()}/{only.Name()})" : address;
         }
         catch (KubernetesException)
         {

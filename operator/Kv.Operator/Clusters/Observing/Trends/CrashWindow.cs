@@ -2,8 +2,9 @@ using Kv.Operator.Clusters.Model;
 
 namespace Kv.Operator.Clusters.Observing.Trends;
 
-/// <summary>Turns the kubelet's restart counts, which only grow, into counts of recent restarts. A restarted operator
-/// counts from zero again, which only delays a replacement.</summary>
+/// <summary>Turns the kubelet's restart count of a pod, which only grows, into the number of restarts in the last ten
+/// minutes. After a restart of the operator the counting begins at zero again, which only delays the replacement of a
+/// member.</summary>
 public sealed class CrashWindow
 {
     private static readonly TimeSpan Length = TimeSpan.FromMinutes(10);
@@ -12,6 +13,8 @@ public sealed class CrashWindow
 
     public ObservedPod Count(ObservedPod pod, DateTimeOffset now)
     {
+        // The count starts over while the pod is ready, and while it fails for a cause outside the member, because a
+        // replacement would not cure such a cause.
         bool startsOver = pod.ReadySince is not null || pod.HasExternalProblem;
         _samples.RemoveAll(sample => now - sample.LastSeen > Length ||
             (sample.Pod == pod.Uid && (startsOver || sample.Total == pod.Crashes)));

@@ -5,19 +5,25 @@ using Kv.Operator.Members;
 
 namespace Kv.Operator.Clusters.Observing.Trends;
 
-/// <summary>Follows the members that run but are not ready. Opening, repairing and receiving a database take longer as
-/// it grows, so the planner's deadlines apply only to a member that makes no progress.</summary>
+/// <summary>Finds out whether the members that run but are not ready make progress. Opening, repairing and receiving a
+/// database take longer as the database grows, so the planner's deadlines apply only to a member that makes no
+/// progress.</summary>
 public sealed class MemberProgress
 {
-    /// <summary>A normal start takes less time.</summary>
+    /// <summary>The age from which a pod that is not ready is asked for its progress. A normal start takes less time.
+    /// </summary>
     private static readonly TimeSpan Usual = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long a sign of progress counts. A busy member misses some queries.</summary>
+    /// <summary>The time for which a member counts as advancing after its last sign of progress. The time spans many
+    /// passes, because a busy member misses some queries.</summary>
     private static readonly TimeSpan IdleMax = TimeSpan.FromMinutes(2);
 
-    private readonly Dictionary<string, Watch> _watches = []; // by the pod's UID
+    private readonly Dictionary<string, Watch> _watches = []; // The key is the UID of a member's pod.
 
-    /// <param name="observed">Its pods must still have the kubelet's restart counts.</param>
+    /// <summary>Asks the slow members for their progress, and returns all pods with what is known about that progress.
+    /// </summary>
+    /// <param name="observed">The observed state, whose pods must still have the kubelet's total restart counts and not
+    /// the counts of recent crashes.</param>
     public async Task<ObservedPod[]> AddAsync(
         ObservedCluster observed, IReadOnlyList<V1Pod> pods, IMemberClient calls, CancellationToken cancellationToken)
     {
@@ -46,7 +52,8 @@ public sealed class MemberProgress
         pod is { AwaitsStart: false, IsTerminating: false, IsFinished: false }
             and { Problem: PodProblem.None, NodeDownSince: null, Inspection: null };
 
-    /// <summary>Earlier failures say nothing about a member that has served since, or whose volume has grown.</summary>
+    /// <summary>Returns what is remembered about a pod's progress. That memory starts over when the member serves or
+    /// its volume has grown, because earlier failures then say nothing about the member any more.</summary>
     private Watch WatchOf(ObservedPod pod, ObservedCluster observed)
     {
         long capacity = observed.Volumes.FirstOrDefault(volume => volume.Member == pod.Member)?.CapacityBytes ?? 0;
@@ -71,7 +78,8 @@ public sealed class MemberProgress
         if (start is not null)
             (watch.Start, watch.AnsweredAt) = (start, observed.Now);
 
-        // A hung member would delay the pass by one more timeout.
+        // The metrics are requested only from a member that has finished starting or has answered in this pass. A
+        // member that hangs would otherwise delay the pass by one more timeout.
         if (start?.Phase != StartPhase.Started && observed.Answers.All(answer => answer.Member != port.Member))
             return;
         CatchUpMetrics? sample = await calls.AskCatchUpAsync(port, token);
@@ -91,7 +99,8 @@ public sealed class MemberProgress
             return pod;
         if (observed.Now - watch.CatchUp.AdvancedAt < IdleMax)
             pod = pod with { IsAdvancing = true, ProblemText = watch.CatchUp.Text };
-        if (watch.Start is not { } start || pod.ReadySince is not null || observed.Now - watch.AnsweredAt >= IdleMax)
+        bool isAnswerRecent = observed.Now - watch.AnsweredAt < IdleMax;
+        if (watch.Start is not { } start || !isAnswerRecent || pod.ReadySince is not null)
             return pod;
         return pod with
         {

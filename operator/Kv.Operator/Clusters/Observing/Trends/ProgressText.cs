@@ -2,11 +2,11 @@ using System.Numerics;
 
 namespace Kv.Operator.Clusters.Observing.Trends;
 
-/// <summary>Describes a member's progress for the status. Amounts are coarse, because each change writes the status.
-/// </summary>
+/// <summary>Describes a member's progress for the status. The amounts are rounded coarsely, because each change of the
+/// text causes a write of the status.</summary>
 internal static class ProgressText
 {
-    /// <summary>Returns null if the start is over.</summary>
+    /// <summary>Describes what a starting member is doing; null if the member has finished starting.</summary>
     public static string? OfStart(StartStatus start) => start.Phase switch
     {
         StartPhase.Opening => $"it is opening its database{SuffixOf(start.Bytes)}",

@@ -8,22 +8,31 @@ using Kvoperator;
 
 namespace Kv.Operator.Clusters.Preparing.ForMembers;
 
-/// <summary>Tells each member whether it runs in a preferred zone, which is known only once its pod has a node. The
-/// members move the leadership themselves, so the operator never works against them.</summary>
+/// <summary>Tells each member whether it runs in one of spec.preferredLeaderZones. That cannot be a flag of the pod,
+/// because the zone is known only once the pod has a node. The members move the leadership themselves, so the operator
+/// never works against their elections.</summary>
 internal static class LeaderPreferenceSender
 {
     public static async Task SendAsync(
         V1KvCluster cluster, Observation observation, IMemberCalls calls, CancellationToken token)
     {
+        if (cluster.Spec.Paused == true)
+            return;
+
         IList<string> zones = cluster.Spec.PreferredLeaderZones ?? [];
-        foreach (ObservedMemberStatus member in cluster.Spec.Paused == true ? [] : observation.Observed.Answers)
+        foreach (ObservedMemberStatus member in observation.Observed.Answers)
         {
-            // One failed read of a Node must not move the leader.
+            // A member whose zone is unknown keeps its preference, so that one failed read of a Node does not move the
+            // leader.
             string zone = observation.Observed.Pods.FirstOrDefault(pod => pod.Member == member.Member)?.Zone ?? "";
-            if ((zone.Length > 0 || zones.Count == 0) && member.IsPreferred == !zones.Contains(zone) &&
-                observation.EndpointOf(member.Member) is { } endpoint)
+            if (zone.Length == 0 && zones.Count > 0)
+                continue;
+
+            bool shouldBePreferred = zones.Contains(zone);
+            bool hasOtherPreference = member.IsPreferred is { } isPreferred && isPreferred != shouldBePreferred;
+            if (hasOtherPreference && observation.EndpointOf(member.Member) is { } endpoint)
             {
-                await SendAsync(endpoint, zones.Contains(zone), calls, token);
+                await SendAsync(endpoint, shouldBePreferred, calls, token);
             }
         }
     }
@@ -41,7 +50,8 @@ internal static class LeaderPreferenceSender
         }
         catch (MemberCallException)
         {
-            // The next pass sees the same difference.
+            // The failure is ignored, because the next pass sees that the member still has the wrong preference, and
+            // tries again.
         }
     }
 

@@ -10,10 +10,11 @@ using Kvoperator;
 
 namespace Kv.Operator.Clusters.Preparing.ForMembers;
 
-/// <summary>Gives a cluster's members the quotas of its spec, and reads its largest prefixes for the status page.
-/// <para>Each member reports a fingerprint of its quotas with its status. If that differs from the spec's, the member
-/// gets the text, and stores it in its data directory. No pod changes, and a learner has its quotas before the same
-/// pass can promote it. A failure is reported as an event, and does not stop the plan.</para></summary>
+/// <summary>Sends spec.prefixQuotas to a cluster's members, and reads the largest key prefixes for the status page.
+/// <para>Each member reports a fingerprint of its quotas with its status. If that fingerprint differs from the spec's,
+/// the member is sent the quotas, and stores them in its data directory. So no pod has to change, and a learner has its
+/// quotas before the same pass can promote it. A failure is reported as an event, and does not stop the plan.</para>
+/// </summary>
 public sealed class PrefixQuotaKeeper
 {
     public const string NotEnforced = "QuotasNotEnforced";
@@ -23,7 +24,8 @@ public sealed class PrefixQuotaKeeper
     private static readonly TimeSpan ReadInterval = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
 
-    // Kubernetes deletes events after an hour, so a lasting failure is reported again.
+    /// <summary>The interval at which a lasting failure is reported again, because Kubernetes deletes an event after an
+    /// hour.</summary>
     private static readonly TimeSpan ReportInterval = TimeSpan.FromMinutes(30);
 
     private readonly Dictionary<string, (DateTimeOffset At, string Fingerprint, string Why)> _failed = [];
@@ -31,7 +33,7 @@ public sealed class PrefixQuotaKeeper
     private DateTimeOffset _readAt;
     private volatile IReadOnlyList<PrefixRow> _largest = [];
 
-    /// <summary>The prefixes that use the most space. Any thread may read this property.</summary>
+    /// <summary>The key prefixes that use the most space in the store. Any thread may read this property.</summary>
     public IReadOnlyList<PrefixRow> Largest => _largest;
 
     /// <summary>Formats the quotas as JSON. Members parse the text as YAML, and JSON is valid YAML.</summary>
@@ -62,9 +64,9 @@ public sealed class PrefixQuotaKeeper
         if (now - _readAt >= ReadInterval && observation.PreferredEndpoint(isOwn: true) is { } voter)
         {
             _readAt = now;
-            bool counts =
+            bool countsPrefixes =
                 observation.Observed.Answers.Any(each => each.Member == voter.Member && each.Quotas is not null);
-            _largest = counts ? await ReadAsync(voter, calls, token) : [];
+            _largest = countsPrefixes ? await ReadAsync(voter, calls, token) : [];
         }
     }
 
@@ -91,18 +93,23 @@ public sealed class PrefixQuotaKeeper
         }
         catch (MemberCallException)
         {
-            return []; // The status reports a member that refuses the operator or does not answer.
+            return []; // No event is needed, because the status already reports a member that does not answer.
         }
     }
 
-    /// <returns>Why the member lacks the quotas; null if it has them.</returns>
+    /// <summary>Sends the quotas to a member if it has other quotas.</summary>
+    /// <returns>A sentence that says why the member lacks the quotas; null if there is no problem.</returns>
     private async Task<string?> SendAsync(
         ObservedMemberStatus member, string text, Observation observation, IMemberCalls calls, CancellationToken token)
     {
         string wanted =
             text is "" ? "none" : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)))[..16];
-        bool isOwnChoice = text is "" && member.Quotas is null or "file";
-        if (member.Quotas == wanted || isOwnChoice || observation.EndpointOf(member.Member) is not { } endpoint)
+
+        // If the spec has no quotas, a member is left alone if it cannot enforce quotas or has them from its own file.
+        bool isLeftAlone = text is "" && member.Quotas is null or "file";
+        if (member.Quotas == wanted || isLeftAlone)
+            return null;
+        if (observation.EndpointOf(member.Member) is not { } endpoint)
             return null;
         if (member.Quotas is null)
             return $"{member.Member} is etcd or an earlier release, which does not enforce spec.prefixQuotas.";

@@ -9,83 +9,134 @@ using Kv.Operator.Resources.MemberPods;
 
 namespace Kv.Operator.Clusters.Preparing.ForMembers;
 
-/// <summary>Tries the desired image and flags in a Job: while a rollout waits for its window, and before one that has
-/// failed is repeated. kv-node reads all its flags before it answers --version, so each release judges its own. A check
-/// that cannot run begins no failure, because the rollout has its own way back, and ends none.</summary>
+/// <summary>Tries the desired image and flags in a Job, without stopping a member. The check runs while a rollout waits
+/// for its window, and before a rollout that has failed is repeated. The Job runs kv-node with the members' flags and
+/// --version. kv-node validates all its flags before it prints its version, so each release checks its own flags.
+/// </summary>
 public sealed class RolloutCheck
 {
     private static readonly TimeSpan RunMax = TimeSpan.FromMinutes(5);
 
-    private (string Template, DateTimeOffset? FailedAt) _passed;
+    /// <summary>The last check that found no error: its template hash, and the time of the failure that it followed, if
+    /// any. It is remembered because the pass that saw its Job end may not have saved the status.</summary>
+    private (string Template, DateTimeOffset? FailedAt) _lastCleared;
 
-    /// <returns>The observation with the check's result in its record.</returns>
-    public async Task<ObservedCluster> AddAsync(
+    private enum Outcome
+    {
+        /// <summary>The Job has not finished yet.</summary>
+        Running,
+
+        /// <summary>kv-node has accepted the flags.</summary>
+        Passed,
+
+        /// <summary>The image cannot be pulled, or kv-node has exited with an error.</summary>
+        Failed,
+
+        /// <summary>The Job was refused, took too long, or ended without showing whether the settings work.</summary>
+        Inconclusive,
+    }
+
+    /// <summary>Starts the check or reads its result, if a check is due.</summary>
+    /// <returns>The observed state, in which the record's failed rollout reflects the result of the check.</returns>
+    public async Task<ObservedCluster> AdvanceAsync(
         IKubernetesClient client,
         TimeProvider clock,
         ClusterLayout layout,
         PlanContext context,
         CancellationToken cancellationToken)
     {
-        (ObservedCluster observed, string template) = (context.Observed, context.Desired.Template);
-        FailedRollout? failed = context.Rollout.Failure;
-        bool isDue = failed is null
-            ? context.IsRolloutDeferred && context.Rollout.Proven is { } proven && proven.BuildsAs != template
-            : context.Now >= context.Rollout.RetryAt;
-        if (!isDue || context.Desired is not { IsPaused: false, IsDeleting: false, IsHibernated: false } ||
-            (failed is null && _passed.Template == template))
-        {
+        ObservedCluster observed = context.Observed;
+        if (!IsDue(context))
             return observed;
-        }
 
-        // The pass that saw the Job succeed may have saved nothing.
-        Result? result = _passed == (template, failed?.At)
-            ? new Result(HasPassed: true)
+        string template = context.Desired.Template;
+        Result result = _lastCleared == (template, context.Rollout.Failure?.At)
+            ? new Result(Outcome.Passed)
             : await RunAsync(client, clock, layout, template, cancellationToken);
-        if (result is null)
+        if (result.Outcome == Outcome.Running)
             return observed with { AwaitsCheck = true };
-        if (context.Rollout.IsMemberGone)
-            failed = failed! with { Member = "", Attempts = 0 };
-        string? error = result.Error ?? (!result.HasPassed && failed is { ShowsInCheck: true } ? failed.Error : null);
-        if (error is not null)
-        {
-            failed = (failed ?? new(template, "", error)) with { Error = error, At = context.Now, ShowsInCheck = true };
-        }
-        else
-        {
-            _passed = (template, failed?.At);
-            failed = failed is { Attempts: 0 } ? null : failed;
-        }
 
-        return observed with { Record = observed.Record with { FailedRollout = failed } };
+        FailedRollout? earlier = EarlierFailure(context);
+        FailedRollout? failure = result.Outcome switch
+        {
+            Outcome.Failed => RecordError(context, earlier, result.Error),
+
+            // A check that proves nothing does not end a failure that a check can show. It also begins no failure,
+            // because a rollout that fails on a member is taken back anyway.
+            Outcome.Inconclusive when earlier is { ShowsInCheck: true } => RecordError(context, earlier, earlier.Error),
+            _ => Clear(template, earlier),
+        };
+        return observed with { Record = observed.Record with { FailedRollout = failure } };
     }
 
-    /// <returns>Null while the check runs.</returns>
-    private static async Task<Result?> RunAsync(
+    private bool IsDue(PlanContext context)
+    {
+        DesiredCluster desired = context.Desired;
+        if (desired.IsPaused || desired.IsDeleting || desired.IsHibernated)
+            return false;
+        if (context.Rollout.Failure is not null)
+            return context.Now >= context.Rollout.RetryAt;
+
+        // Without a failure, a new template is checked once, while its rollout waits for the next window.
+        if (!context.IsRolloutDeferred || _lastCleared.Template == desired.Template)
+            return false;
+        return context.Rollout.Proven is { } proven && proven.BuildsAs != desired.Template;
+    }
+
+    /// <summary>Returns the recorded failure of the desired template; null if there is none. If the member on which the
+    /// template failed has been removed since, its attempts no longer count, because the problem may have been that
+    /// member's own.</summary>
+    private static FailedRollout? EarlierFailure(PlanContext context)
+    {
+        FailedRollout? failure = context.Rollout.Failure;
+        return context.Rollout.IsMemberGone ? failure! with { Member = "", Attempts = 0 } : failure;
+    }
+
+    private static FailedRollout RecordError(PlanContext context, FailedRollout? earlier, string error)
+    {
+        FailedRollout failure = earlier ?? new FailedRollout(context.Desired.Template, Member: "", error);
+        return failure with { Error = error, At = context.Now, ShowsInCheck = true };
+    }
+
+    /// <summary>Notes that the check has found no error, and returns the failure that remains. A failure that only a
+    /// check has seen is over. A failure on a member stays in the record until a member has tried the template again.
+    /// </summary>
+    private FailedRollout? Clear(string template, FailedRollout? earlier)
+    {
+        _lastCleared = (template, earlier?.At);
+        bool hasFailedOnMember = earlier is { Attempts: not 0 };
+        return hasFailedOnMember ? earlier : null;
+    }
+
+    /// <summary>Starts the check's Job if it does not exist. Otherwise reads the Job's result, and deletes the Job once
+    /// the check is over.</summary>
+    private static async Task<Result> RunAsync(
         IKubernetesClient client, TimeProvider clock, ClusterLayout layout, string template, CancellationToken token)
     {
         V1Job wanted = JobOf(layout, template);
-        (string name, string space) = (wanted.Name(), wanted.Namespace());
         try
         {
-            if (await client.GetAsync<V1Job>(name, space, token) is not { } job)
+            V1Job? job = await client.GetAsync<V1Job>(wanted.Name(), wanted.Namespace(), token);
+            if (job is null)
             {
                 await new JobRunner(client, clock).StartAsync(wanted, layout, token);
-                return null;
+                return new Result(Outcome.Running);
             }
 
-            V1Pod? current = (await client.ListAsync<V1Pod>(space, $"{ToolJob.Label}={name}", token))
-                .Where(pod => pod.IsOwnedBy(job) && pod.DeletionTimestamp() is null)
-                .FirstOrDefault(pod => JobResult.EvictionOf(pod) is null);
-            Result? result = current is null ? null : ResultOf(current);
-            if (IsLate(job, current, clock.GetUtcNow()))
-                result ??= new Result(HasPassed: false);
-            if (result is not null)
+            IList<V1Pod> pods =
+                await client.ListAsync<V1Pod>(wanted.Namespace(), $"{ToolJob.Label}={wanted.Name()}", token);
+            V1Pod? pod = pods.Where(each => each.IsOwnedBy(job) && each.DeletionTimestamp() is null)
+                .FirstOrDefault(each => JobResult.EvictionOf(each) is null);
+            Result result = pod is null ? new Result(Outcome.Running) : ResultOf(pod);
+            if (result.Outcome == Outcome.Running && IsLate(job, pod, clock.GetUtcNow()))
+                result = new Result(Outcome.Inconclusive);
+            if (result.Outcome != Outcome.Running)
                 await client.DeleteAsync(job, "Background", token);
             return result;
         }
         catch (KubernetesException exception)
         {
-            return exception.IsRefusal ? new Result(HasPassed: false) : null;
+            return new Result(exception.IsRefusal ? Outcome.Inconclusive : Outcome.Running);
         }
     }
 
@@ -99,12 +150,18 @@ public sealed class RolloutCheck
     private static V1ContainerState? StateOf(V1Pod pod) =>
         pod.Status.ContainerStatuses?.FirstOrDefault(each => each.Name == MemberPod.Container)?.State;
 
-    private static Result? ResultOf(V1Pod pod)
+    private static Result ResultOf(V1Pod pod)
     {
-        ObservedPod found = ObservedStateReader.Read(pod, pod.Name(), "");
-        if (found.Problem is PodProblem.Crashing or PodProblem.ImageMissing)
-            return new Result(HasPassed: false, found.ProblemText);
-        return StateOf(pod)?.Terminated is { } ended ? new Result(ended.ExitCode == 0) : null;
+        ObservedPod observed = ObservedStateReader.Read(pod, pod.Name(), clusterUid: "");
+        if (observed.Problem is PodProblem.Crashing or PodProblem.ImageMissing)
+            return new Result(Outcome.Failed, observed.ProblemText);
+
+        return StateOf(pod)?.Terminated switch
+        {
+            null => new Result(Outcome.Running),
+            { ExitCode: 0 } => new Result(Outcome.Passed),
+            _ => new Result(Outcome.Inconclusive),
+        };
     }
 
     internal static V1Job JobOf(ClusterLayout layout, string template)
@@ -113,16 +170,22 @@ public sealed class RolloutCheck
         V1Job job = ToolJob.Build(
             layout, layout.Cluster, $"{layout.Name}-flags-{template[..8]}", member.ServiceAccountName);
 
-        // Kubernetes removes a Job that a later change of the spec has left behind.
+        // If the spec changes again, no pass asks for this Job any more. The deadline and the time to live make
+        // Kubernetes remove the Job in that case.
         JobDeadline.Set(job, JobDeadline.ShortStartMax, RunMax);
         job.Spec.TtlSecondsAfterFinished = (int)RunMax.TotalSeconds;
         job.Spec.Template.Spec.ImagePullSecrets = member.ImagePullSecrets;
-        (V1Container check, V1Container node) = (job.Spec.Template.Spec.Containers[0], member.Containers[0]);
-        (check.Name, check.Image, check.ImagePullPolicy) = (node.Name, node.Image, node.ImagePullPolicy);
-        (check.Args, check.Env) = ([.. node.Args, "--version"], node.Env);
+
+        V1Container check = job.Spec.Template.Spec.Containers[0];
+        V1Container node = member.Containers[0];
+        check.Name = node.Name;
+        check.Image = node.Image;
+        check.ImagePullPolicy = node.ImagePullPolicy;
+        check.Args = [.. node.Args, "--version"];
+        check.Env = node.Env;
         return job;
     }
 
-    /// <param name="Error">Null also if the check could not run.</param>
-    private sealed record Result(bool HasPassed, string? Error = null);
+    /// <param name="Error">The problem of the Job's pod if the check has failed; otherwise empty.</param>
+    private sealed record Result(Outcome Outcome, string Error = "");
 }

@@ -1,0 +1,107 @@
+using Kv.Kubernetes;
+using Kv.Kubernetes.Reconciliation;
+using Kv.Operator.Clusters.Memory;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Planning;
+using Kv.Operator.Clusters.Planning.Context;
+using Kv.Operator.Clusters.Planning.Rules;
+using Kv.Operator.Clusters.Preparing;
+using Kv.Operator.Clusters.Recording;
+using Kv.Operator.Members;
+
+namespace Kv.Operator.Clusters.Acting;
+
+/// <summary>Step 5 of a pass. Has <see cref="ClusterExecutor"/> carry out the planned action, and then records the
+/// result of the action, or remembers and reports its refusal.</summary>
+internal sealed class ActionRunner(
+    IKubernetesClient client, IMemberClient calls, StatusRecorder recorder, TimeProvider clock)
+{
+    private readonly ClusterExecutor _executor = new(client, calls);
+
+    /// <returns>The planned action, or the problem that is reported in its place because it was refused.</returns>
+    public async Task<ClusterAction> RunAsync(PlannedPass pass, ReconcileState state, CancellationToken token)
+    {
+        ClusterAction action = pass.Step.Action;
+        try
+        {
+            if (!action.IsPassive)
+                await ExecuteAsync(pass, state, token);
+            state.ForgetRefusal(action);
+            return action;
+        }
+        catch (MemberCallException exception)
+        {
+            state.Adoption.Refusal = exception.Message;
+            throw;
+        }
+        catch (KubernetesException exception) when (exception.IsRefusal && action is ClusterAction.GrowVolume grow)
+        {
+            // Later passes report the refused expansion, once the plan has nothing else to do.
+            state.RefusedResize = (grow.Bytes, exception.Status.Message ?? "", clock.GetTimestamp());
+            return action;
+        }
+        catch (KubernetesException exception) when (
+            exception.IsForbidden && action is ClusterAction.RestartPod { RollsTo.Length: > 0 } restart)
+        {
+            // Later passes report the refused restart, and run other actions until the rollout tries it again.
+            string error = ApiRefusal.Describe(exception);
+            state.RefusedRollout = new RefusedRollout(restart, error, pass.Observation.Observed.Now);
+            return action;
+        }
+        catch (KubernetesException exception) when (exception.IsRefusal)
+        {
+            state.Refused = action;
+            ClusterRecord record = await RecordRefusedPodAsync(pass, state.View!, exception, token);
+            return await ReportAsync(pass with { Record = record }, ApiRefusal.ToProblem(exception), state, token);
+        }
+        catch (BlockedException exception)
+        {
+            state.Refused = action;
+            var problem = new ClusterAction.Blocked(exception.BlockReason, exception.Message);
+            return await ReportAsync(pass, problem, state, token);
+        }
+    }
+
+    private async Task ExecuteAsync(PlannedPass pass, ReconcileState state, CancellationToken token)
+    {
+        ClusterAction action = pass.Step.Action;
+        await _executor.DoAsync(pass.Layout, pass.Observation, state, action, token);
+        state.Adoption.Refusal = null;
+        ReconcileSpan.AddEvent(EventReasons.Of(action), EventText.Of(action));
+
+        // The status is saved if the action's success changes the record. It is also saved after the retry of a refused
+        // action, because the intent of such a retry is not saved beforehand.
+        ClusterRecord result = action.RecordResult(pass.Record, pass.Observation.Observed.Now);
+        if (pass.RetriesRefusedAction || !ReferenceEquals(result, pass.Record))
+            await recorder.SaveAsync(pass with { Record = result }, token);
+    }
+
+    /// <summary>Returns the record to save after the API server has refused an action. The record changes only if the
+    /// action was to create a member's pod, and the member has another pod template that its next pod can try.
+    /// </summary>
+    private async Task<ClusterRecord> RecordRefusedPodAsync(
+        PlannedPass pass, PlanContext context, KubernetesException refusal, CancellationToken token)
+    {
+        if (pass.Step.Action is not ClusterAction.CreatePod create)
+            return pass.Record;
+        if (!TemplateRules.HasOtherTemplate(context, create.Member))
+            return pass.Record;
+
+        // A ResourceQuota refuses pods for a moment after each deletion, so its refusal says nothing about the pod's
+        // settings.
+        bool wouldSpecCure = false;
+        if (!refusal.IsOverQuota)
+            wouldSpecCure = await _executor.AdmitsSpecAsync(pass.Layout, pass.Observation, create.Member, token);
+        return TemplateRules.OnRefusal(context, create.Member, refusal.Status.Message ?? "", wouldSpecCure);
+    }
+
+    /// <summary>Saves a status that names the problem in place of the refused action, and returns the problem.
+    /// </summary>
+    private async Task<ClusterAction> ReportAsync(
+        PlannedPass pass, ClusterAction.Blocked problem, ReconcileState state, CancellationToken token)
+    {
+        Step blocked = Step.ForProblem(pass.Step.Desired, problem) with { IsProtected = pass.Step.IsProtected };
+        await recorder.SaveAndAnnounceAsync(pass with { Step = blocked }, state.Recording, token);
+        return problem;
+    }
+}

@@ -1,0 +1,96 @@
+using System.Globalization;
+using k8s.Models;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Resources.MemberPods;
+using Kv.Operator.Resources.Pods;
+
+namespace Kv.Operator.Clusters.Observing.Readers;
+
+/// <summary>Finds in a pod's status what keeps a member from running.</summary>
+internal static class PodProblems
+{
+    /// <returns>The kind of the problem, and a clause that describes it for the status. The text can also describe a
+    /// delay that is no problem yet, and is otherwise empty.</returns>
+    public static (PodProblem Problem, string Text) Find(V1Pod pod)
+    {
+        V1PodCondition? unscheduled =
+            pod.Status.Conditions?.FirstOrDefault(condition => condition is { Type: "PodScheduled", Status: "False" });
+        if (unscheduled is not null)
+            return (PodProblem.Unschedulable, $"it cannot be scheduled: {unscheduled.Message}");
+        if (pod.Status.InitContainerStatuses?.FirstOrDefault(each => !each.Ready && HasFailed(each)) is { } init)
+            return (PodProblem.InitFailing, DescribeInitFailure(init));
+
+        V1ContainerStatus? container = MemberContainerOf(pod);
+        if (PullError.Of(pod, container) is { } pullError)
+            return (PodProblem.ImageMissing, pullError);
+        if (container is not null && FindInContainer(container) is { } problem)
+            return problem;
+
+        // kv-node's container has no problem, but another container may still keep the pod from becoming ready.
+        if (PullError.Of(pod) is { } otherPullError)
+            return (PodProblem.None, otherPullError);
+        if (UnreadySidecarOf(pod) is { } sidecar)
+            return (PodProblem.None, $"its sidecar {sidecar.Name} is not ready");
+        return (PodProblem.None, "");
+    }
+
+    /// <summary>Returns the status of the container that runs kv-node; null if the kubelet has not reported it yet.
+    /// </summary>
+    public static V1ContainerStatus? MemberContainerOf(V1Pod pod) =>
+        pod.Status.ContainerStatuses?.FirstOrDefault(container => container.Name == MemberPod.Container);
+
+    /// <summary>Whether the kubelet has yet to start a container. This is also true after a reboot of the node, for a
+    /// container that has run before and has not been started again.</summary>
+    public static bool AwaitsStart(V1ContainerStatus? container) =>
+        container?.State is null || container.State.Waiting?.Reason is "ContainerCreating" or "PodInitializing";
+
+    /// <summary>Whether an init container is one that keeps running beside the main containers.</summary>
+    public static bool IsNativeSidecar(V1Pod pod, V1ContainerStatus init) =>
+        pod.Spec.InitContainers?.Any(each => each.Name == init.Name && each.RestartPolicy == "Always") == true;
+
+    public static V1ContainerStatus? UnreadySidecarOf(V1Pod pod) =>
+        pod.Status.ContainerStatuses?.FirstOrDefault(each => each is { Name: not MemberPod.Container, Ready: false })
+        ?? pod.Status.InitContainerStatuses?.FirstOrDefault(each => !each.Ready && IsNativeSidecar(pod, each));
+
+    public static V1ContainerStateTerminated? LastExitOf(V1ContainerStatus? container) =>
+        container?.State?.Terminated ?? container?.LastState?.Terminated;
+
+    private static (PodProblem Problem, string Text)? FindInContainer(V1ContainerStatus container)
+    {
+        V1ContainerStateWaiting? waiting = container.State?.Waiting;
+        if (CannotBeCreated(container))
+            return (PodProblem.ImageMissing, $"its container cannot be created: {waiting!.Message}");
+
+        V1ContainerStateTerminated? exit = LastExitOf(container);
+        bool isRunning = container.State?.Running is not null;
+        bool isBackingOff = waiting?.Reason == "CrashLoopBackOff";
+        bool waitsForOtherReason = waiting?.Reason is not null && !isBackingOff;
+        if (exit?.Reason == "OOMKilled" && !isRunning && !waitsForOtherReason)
+            return (PodProblem.OutOfMemory, "it ran out of memory; check the memory limit in spec.resources");
+
+        bool isStopped = !container.Ready && !isRunning && !AwaitsStart(container);
+        bool hasCrashed = isStopped && exit is { ExitCode: not 0 };
+        return isBackingOff || hasCrashed ? (PodProblem.Crashing, DescribeExit("it", exit)) : null;
+    }
+
+    private static bool CannotBeCreated(V1ContainerStatus container) =>
+        container.State?.Waiting?.Reason is "CreateContainerConfigError" or "CreateContainerError";
+
+    /// <summary>Whether an init container cannot be created, or has failed and not succeeded since. The container still
+    /// counts as failed while it is retried, so that the cluster's status does not change with each attempt.</summary>
+    private static bool HasFailed(V1ContainerStatus init) =>
+        CannotBeCreated(init) ||
+        init.State?.Waiting?.Reason == "CrashLoopBackOff" ||
+        LastExitOf(init) is { ExitCode: not 0 };
+
+    private static string DescribeInitFailure(V1ContainerStatus init) => CannotBeCreated(init)
+        ? $"its init container {init.Name} cannot be created: {init.State.Waiting.Message}"
+        : DescribeExit($"its init container {init.Name}", LastExitOf(init));
+
+    private static string DescribeExit(string subject, V1ContainerStateTerminated? exit)
+    {
+        string code = (exit?.ExitCode ?? 0).ToString(CultureInfo.InvariantCulture);
+        string error = ContainerError.Of(exit?.Message);
+        return $"{subject} exited with code {code}" + (error.Length == 0 ? "; see its log" : $": {error}");
+    }
+}

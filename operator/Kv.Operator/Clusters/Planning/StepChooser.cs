@@ -1,0 +1,63 @@
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Planning.Rules;
+
+namespace Kv.Operator.Clusters.Planning;
+
+/// <summary>Step 3 of a pass. Asks <see cref="ClusterPlan"/> for the next action, and decides whether a problem that
+/// the earlier steps have met is reported in place of that action or beside it.</summary>
+internal static class StepChooser
+{
+    public static Step Choose(DesiredCluster desired, ObservedCluster observed, PassProblems problems)
+    {
+        Step step = problems.OfPreparation is { } problem
+            ? ChooseDespite(problem, desired, observed, problems.LacksCertificates)
+            : ChooseByRules(desired, observed);
+        return AddDenial(step with { IsLockedOut = problems.IsLockedOut }, problems.Denial);
+    }
+
+    private static Step ChooseByRules(DesiredCluster desired, ObservedCluster observed)
+    {
+        (PlanRule rule, ClusterAction action) = ClusterPlan.Explain(desired, observed);
+        return new Step(desired, rule.Reason, action) { IsLastResort = ClusterPlan.IsLastResort(rule) };
+    }
+
+    /// <summary>Chooses the step for a cluster that has a problem with a Service or a certificate. Such a problem keeps
+    /// a new cluster from forming. A cluster that has formed is still maintained, and the problem becomes the step only
+    /// when there is nothing else to do.</summary>
+    private static Step ChooseDespite(
+        ClusterAction problem, DesiredCluster desired, ObservedCluster observed, bool lacksCertificates)
+    {
+        var report = Step.ForProblem(desired, problem);
+        bool hasFormed = observed.Record.ClusterId != 0;
+        if (!hasFormed)
+            return report;
+
+        Step planned = ChooseByRules(desired, observed);
+        if (planned.Action is ClusterAction.Nothing || planned.IsLastResort)
+            return report;
+
+        // If the plan waits for members that the operator cannot ask without certificates, or for a switch of TLS, then
+        // the problem is the real cause of that wait.
+        bool mayWaitForProblem = lacksCertificates || planned.Reason == ProgressReason.SwitchingTls;
+        if (planned.Action.IsPassive && mayWaitForProblem)
+            return report;
+
+        return planned with { Desired = report.Desired, OtherProblem = problem as ClusterAction.Blocked };
+    }
+
+    /// <summary>Adds to a step that the members deny the operator access. The denial replaces the step's action only if
+    /// that action would achieve nothing, so an action that needs no access, such as recreating a pod, still runs.
+    /// </summary>
+    private static Step AddDenial(Step step, string? denial)
+    {
+        if (denial is null || step.Desired.IsPaused || step.Desired.Problem is not null)
+            return step;
+
+        var denied = new ClusterAction.Blocked(BlockReason.AccessDenied, denial);
+        bool hasNothingToDo = step.Action is ClusterAction.Nothing || step.IsLastResort;
+        bool waitsInVain = step.IsLockedOut && step.Action.IsPassive;
+        return hasNothingToDo || waitsInVain
+            ? step with { Action = denied }
+            : step with { OtherProblem = step.OtherProblem ?? denied };
+    }
+}

@@ -1,0 +1,34 @@
+using Kv.Kubernetes;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Memory;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Observing.Readers;
+using Kv.Operator.Clusters.Planning.Context;
+using Kv.Operator.Clusters.Preparing.ForMembers;
+using Kv.Operator.Clusters.Recording;
+using Kv.Operator.Members;
+
+namespace Kv.Operator.Clusters.Preparing;
+
+/// <summary>The second half of step 1 of a pass: the writes that need no plan, but depend on what the members have
+/// answered. They run after the observation and before the plan. A learner therefore gets its quotas before the plan
+/// can promote it, and the plan sees the result of the Job that checks a rollout.</summary>
+internal sealed class MemberPreparer(
+    IKubernetesClient client, IMemberClient members, IClusterEvents events, TimeProvider clock)
+{
+    /// <returns>The observation, with the result of the rollout check added.</returns>
+    public async Task<Observation> PrepareAsync(
+        Preparation preparation, Observation observation, ReconcileState state, CancellationToken token)
+    {
+        ClusterLayout layout = preparation.Layout;
+        if (members is IMemberCalls calls)
+        {
+            await state.PrefixQuotas.KeepAsync(layout.Cluster, observation, calls, events, token);
+            await LeaderPreferenceSender.SendAsync(layout.Cluster, observation, calls, token);
+        }
+
+        var context = new PlanContext(preparation.Desired, observation.Observed);
+        ObservedCluster observed = await state.RolloutCheck.AdvanceAsync(client, clock, layout, context, token);
+        return observation with { Observed = observed };
+    }
+}
