@@ -34,7 +34,7 @@ public sealed class SiteReconciler(
     OperatorDefaults defaults,
     TimeProvider clock)
 {
-    private const string Notified = "SourceNotified";
+    private const string Notified = StoredNoticeAttempts.ConditionType;
 
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(1);
 
@@ -212,7 +212,7 @@ public sealed class SiteReconciler(
         if (layout.Cluster.Status.Standby is not { } status)
             return null;
 
-        V1Condition? before = StatusWriter.ConditionOf(layout.Cluster, Notified);
+        var before = StoredNoticeAttempts.Read(layout.Cluster);
         bool wasPromoted = status.RestoreUid is { } uid && uid == layout.Cluster.Status.LastRecovery?.RestoreUid;
         bool isNoticeDue = wasPromoted || before is not null;
         if (!isNoticeDue || layout.Spec.Standby is null)

@@ -62,7 +62,7 @@ public sealed class ProblemListTests
         for (int step = 0; step < 4; step++)
             await world.StepAsync();
 
-        V1Condition? updated = StatusWriter.ConditionOf(world.Cluster!, "MembersUpdated");
+        V1Condition? updated = StoredConditions.Find(world.Cluster!.Status, "MembersUpdated");
         Assert.Equal("False", updated?.Status);
         Assert.Contains(hold, updated?.Message, StringComparison.Ordinal);
     }

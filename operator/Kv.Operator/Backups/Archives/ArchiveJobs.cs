@@ -36,13 +36,14 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
     {
         if (DurationText.Parse(layout.Spec.Archive!.VerifyEvery) is not { } every)
             return new FolderStep(null);
-        V1Condition? known = StatusWriter.ConditionOf(layout.Cluster, ConditionType);
+        var last = StoredTrialRestore.Read(layout.Cluster);
         string settings = ShortHash.Of(string.Join('\n', [keys.Target.Hash, .. keys.Secret.Held ?? ["none"]]));
         if (settings != status.TrialSettings)
         {
             await CancelAsync(layout, status, token);
             const string Text = "No trial restore has run with the present destination, recipients and Secrets.";
-            known = known is null ? null : Report(layout, "Unknown", "SettingsChanged", Text).Condition;
+            if (last.Condition is not null)
+                last = new(TrialOutcome.None, Report(layout, "Unknown", "SettingsChanged", Text).Condition);
             status.TrialSettings = settings;
         }
 
@@ -56,17 +57,17 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
 
         // The comparisons are negated so that a trial is also due if the status has no time of an earlier trial.
         DateTime now = clock.GetUtcNow().UtcDateTime;
-        bool isDue = known?.Status switch
+        bool isDue = last.Outcome switch
         {
-            "True" => !(now - status.VerifiedAt < every) || status.VerifiedTimeline != status.Timeline,
-            "False" => !(now - status.TriedAt < new[] { every, RetryAfter }.Min()),
+            TrialOutcome.Passed => !(now - status.VerifiedAt < every) || status.VerifiedTimeline != status.Timeline,
+            TrialOutcome.Failed => !(now - status.TriedAt < new[] { every, RetryAfter }.Min()),
             _ => true,
         };
-        return isDue && mayRun ? await RunAsync(layout, status, known, token) : new FolderStep(known);
+        return isDue && mayRun ? await RunAsync(layout, status, last, token) : new FolderStep(last.Condition);
     }
 
     private async Task<FolderStep> RunAsync(
-        ClusterLayout layout, KvArchiveStatus status, V1Condition? known, CancellationToken cancellationToken)
+        ClusterLayout layout, KvArchiveStatus status, StoredTrialRestore last, CancellationToken cancellationToken)
     {
         DateTime now = clock.GetUtcNow().UtcDateTime;
 
@@ -89,9 +90,9 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
         if (JobResult.Parse<Moment>(outcome.Output) is not { } reached)
         {
             string progress = outcome.Delay is { } why ? $"The trial restore waits: {why}" : "A trial restore runs.";
-            FolderStep waiting = known is { Status: not "Unknown" }
-                ? new(known)
-                : Report(layout, "Unknown", "Checking", progress);
+            FolderStep waiting = last.Outcome == TrialOutcome.None
+                ? Report(layout, "Unknown", "Checking", progress)
+                : new FolderStep(last.Condition);
             return waiting with { Recheck = outcome.Recheck };
         }
 

@@ -129,14 +129,14 @@ public sealed class ArchiveReconciler(
     private bool IsStillValid(WorkingArchiver known, ClusterLayout layout)
     {
         V1KvCluster cluster = layout.Cluster;
-        bool isReady = StatusWriter.ConditionOf(cluster, ConditionType)?.Status == "True";
+        bool isReady = StoredArchive.Read(cluster).Health == ArchiveHealth.Ready;
         if (layout.Uid != known.ClusterUid || !cluster.IsSettled() || !isReady || layout.ArchiveDestination is null)
             return false;
         if (clock.GetUtcNow() >= defaults.Pace.NextRead(layout.Uid, known.ReadAt, Heartbeat))
             return false;
 
         // After a failed trial restore, each pass reads the Secrets again, because the user may have corrected one.
-        if (StatusWriter.ConditionOf(cluster, ArchiveJobs.ConditionType)?.Status == "False")
+        if (StoredTrialRestore.Read(cluster).Outcome == TrialOutcome.Failed)
             return false;
 
         // The pod's template is compared too, because the end of a rollout changes the archiver's settings without
@@ -179,7 +179,7 @@ public sealed class ArchiveReconciler(
         V1Condition? ready = layout.IsAsleep
             ? null
             : StatusWriter.Condition(cluster, ConditionType, assessment.Shorten(), clock.GetUtcNow().UtcDateTime);
-        bool wasStalled = StatusWriter.ConditionOf(cluster, ConditionType)?.Reason == RetentionStall.Reason;
+        bool wasStalled = StoredArchive.Read(cluster).IsRetentionStalled;
         await SaveAsync(cluster, status, [ready, trial.Condition], cancellationToken);
         if (ready?.Reason == RetentionStall.Reason && !wasStalled)
             events.Publish(cluster, isWarning: true, RetentionStall.Reason, ready.Message);
@@ -341,9 +341,8 @@ public sealed class ArchiveReconciler(
             return NotReady(podProblem.Reason, podProblem.Message);
 
         // An archiver that stops answering must not clear a problem that was already reported.
-        V1Condition? before = StatusWriter.ConditionOf(cluster, ConditionType);
-        if (report is null && isRecent && before?.Status == "False")
-            return Assessment.False(before.Reason, before.Message);
+        if (report is null && isRecent && StoredArchive.Read(cluster).Problem is { } reported)
+            return reported;
         return report switch
         {
             { Until: null, Problem: { } cause } => NotReady("Behind", $"The archiver reports: {cause}"),

@@ -3,7 +3,6 @@ using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Snapshots.Model;
-using Kv.Operator.Clusters.Status;
 using Kv.Operator.Resources.Pods;
 
 namespace Kv.Operator.Backups.Destinations;
@@ -58,18 +57,14 @@ internal static class BucketCredentials
             AllowedDestinations.FolderOf(current) == AllowedDestinations.FolderOf(own);
     }
 
-    /// <summary>Whether the cluster's conditions show that a destination of its schedule does not work: the access test
-    /// has failed, and the backups there are not ready either. A failed access test alone is not enough, because the
-    /// test also fails for credentials that lack only the right to delete.</summary>
+    /// <summary>Whether this is one of the two destinations of the cluster's schedule, and is known not to work.
+    /// </summary>
     private static bool IsFailing(V1KvCluster cluster, SnapshotDestination destination)
     {
-        bool Fails(SnapshotDestination? tested, string accessCondition, string backupCondition) =>
-            ReferenceEquals(tested, destination) &&
-            StatusWriter.ConditionOf(cluster, accessCondition)?.Status == "False" &&
-            StatusWriter.ConditionOf(cluster, backupCondition)?.Status != "True";
-        SnapshotScheduleSpec? spec = cluster.Spec.Snapshots;
-        return Fails(spec?.Destination, DestinationConditions.DestinationReady, DestinationConditions.BackupReady) ||
-            Fails(spec?.CopyTo, DestinationConditions.CopyDestinationReady, DestinationConditions.CopyReady);
+        SnapshotScheduleSpec? schedule = cluster.Spec.Snapshots;
+        if (ReferenceEquals(destination, schedule?.Destination))
+            return StoredAccess.IsDestinationFailing(cluster);
+        return ReferenceEquals(destination, schedule?.CopyTo) && StoredAccess.IsCopyDestinationFailing(cluster);
     }
 
     private static IEnumerable<SnapshotDestination> WrittenBy(KvClusterSpec? spec) =>

@@ -17,9 +17,9 @@ internal sealed record DestinationState(SnapshotDestination Destination, string 
 {
     private const int RetryStepsMax = 4;
 
-    /// <summary>The condition that reports whether a Job can access the destination with its present settings and
-    /// credentials; null if no such access test runs for this destination.</summary>
-    public V1Condition? Access { get; init; }
+    /// <summary>Whether a Job can access the destination with its present settings and credentials; null if no access
+    /// test runs for this destination.</summary>
+    public AccessResult? Access { get; init; }
 
     public string Place => AllowedDestinations.Describe(Destination);
 
@@ -84,7 +84,7 @@ internal sealed record DestinationState(SnapshotDestination Destination, string 
     /// <summary>Whether a Job has shown that a successful snapshot can be read with the destination's present settings
     /// and credentials, either by writing the snapshot with them or by passing the access test.</summary>
     public bool Reaches(V1KvSnapshot snapshot) =>
-        HasWritten(snapshot) || (MayReach(snapshot) && Access?.Status == "True");
+        HasWritten(snapshot) || (MayReach(snapshot) && Access?.Outcome == AccessOutcome.Passed);
 
     /// <summary>Whether the access test has shown that the snapshot's file can be reached, or is still running and may
     /// show it. For a claim the test proves nothing, because the claim may have been replaced by an empty one. The
@@ -93,7 +93,7 @@ internal sealed record DestinationState(SnapshotDestination Destination, string 
     {
         if (!Matches(snapshot))
             return false;
-        bool hasPassedOrIsChecking = Access is { Status: "True" } or { Reason: "Checking" };
+        bool hasPassedOrIsChecking = Access?.Outcome is AccessOutcome.Passed or AccessOutcome.Running;
         bool isBucket = Destination.PersistentVolumeClaim is null;
         return hasPassedOrIsChecking && (isBucket || snapshot.Status.AccessHash is null);
     }
@@ -104,7 +104,7 @@ internal sealed record DestinationState(SnapshotDestination Destination, string 
     public DateTime RetryTimeOf(V1KvSnapshot failed, int retries)
     {
         DateTime failedAt = SnapshotReport.TimeOf(failed);
-        bool hasAccessRecovered = Access is { Status: "True" } && Access.LastTransitionTime > failedAt;
+        bool hasAccessRecovered = Access is { Outcome: AccessOutcome.Passed } && Access.Since > failedAt;
         return hasAccessRecovered ? failedAt : failedAt.AddMinutes(Math.Pow(4, Math.Min(retries, RetryStepsMax)));
     }
 }

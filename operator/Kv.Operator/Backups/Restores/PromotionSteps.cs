@@ -2,7 +2,6 @@ using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Planning.Rules;
-using Kv.Operator.Clusters.Status;
 using Kv.Operator.Sites.Planning;
 using Kv.Operator.Sites.Sealing;
 
@@ -33,21 +32,22 @@ internal static class PromotionSteps
     public static string? WhyRefused(RestoreContext context)
     {
         V1KvCluster cluster = context.Layout.Cluster;
+        StoredStandby state = StateOf(context);
         if (context.View is not { HasFormed: false, Observed.Record.Recovery: null } || !context.Layout.IsStandby)
             return "The cluster is not a standby, or its promotion has begun already.";
         if (cluster.Status.Standby is not { Revision: not null } standby || StandbyRules.VolumeOf(context.View) is null)
-            return $"The standby has no data yet. {MessageOf(context, Following)}";
+            return $"The standby has no data yet. {state.FollowingMessage}";
 
         // A missing operator login refuses every kind of promotion, because only the promotion itself can add that
         // login to the data. The other problems that Promotable reports can be corrected afterwards.
-        if (StatusWriter.ConditionOf(cluster, Promotable) is { Reason: LoginMissing } loginProblem)
-            return $"The operator could not manage the promoted cluster. {loginProblem.Message}";
+        if (state.Promotability == Promotability.LacksLogin)
+            return $"The operator could not manage the promoted cluster. {state.PromotabilityMessage}";
         if (context.From.Standby!.Mode != PromotionMode.Switchover)
             return context.From.Standby.Mode is null ? "spec.from.standby.mode is not set." : null;
-        if (!IsConditionTrue(context, Following))
-            return $"{NotReady} {MessageOf(context, Following)}";
-        if (!IsConditionTrue(context, Promotable) && !MayAwaitTrials(context))
-            return $"{NotReady} {MessageOf(context, Promotable)}";
+        if (!state.IsFollowing)
+            return $"{NotReady} {state.FollowingMessage}";
+        if (state.Promotability != Promotability.Ready && !MayAwaitTrials(context))
+            return $"{NotReady} {state.PromotabilityMessage}";
         if (standby.SourceRelease is null)
             return "A source before release 10.4.0 cannot be sealed. Upgrade it first.";
         return context.Restore.Spec.NewRevision is null
@@ -65,16 +65,17 @@ internal static class PromotionSteps
             return null;
         if (context.Layout.Cluster.Status.Standby?.RestoreUid != context.Restore.Uid())
             return new RestoreStep(RestorePhase.Preparing, TrialsBegin);
-        return IsConditionTrue(context, Promotable)
+        StoredStandby state = StateOf(context);
+        return state.Promotability == Promotability.Ready
             ? null
-            : new RestoreStep(RestorePhase.Preparing, MessageOf(context, Promotable));
+            : new RestoreStep(RestorePhase.Preparing, state.PromotabilityMessage);
     }
 
     public static RestoreStep Plan(RestoreContext context, string member)
     {
         KvStandbyStatus standby = context.Layout.Cluster.Status.Standby!;
         KvRestoreBasis basis = RestoreAdmission.BasisOf(context, member, standby.Revision, standby.AsOf);
-        string promotableMessage = MessageOf(context, Promotable);
+        string promotableMessage = StateOf(context).PromotabilityMessage;
         if (SealRequest.IdOf(context.Restore) is { } seal)
         {
             basis.NewRevision = null;
@@ -94,7 +95,7 @@ internal static class PromotionSteps
             context,
             $"The standby has the cluster {standby.SourceId} at least up to revision {standby.Revision}" +
             $"{(standby.AsOf is { } time ? $", as of {time:u}" : "")}. {risk.TrimEnd()} " +
-            $"{MessageOf(context, Following)} {promotableMessage}",
+            $"{StateOf(context).FollowingMessage} {promotableMessage}",
             standby.Revision,
             basis);
     }
@@ -127,19 +128,19 @@ internal static class PromotionSteps
         if (context.Layout.Cluster.Status.Standby?.Seal != seal)
         {
             return $"Waiting for the source's seal, which it sets for the annotation {Names.Seal}=" +
-                $"{context.Restore.Status.Plan!.SealRequest}. {MessageOf(context, Following)}";
+                $"{context.Restore.Status.Plan!.SealRequest}. {StateOf(context).FollowingMessage}";
         }
 
         // Promotable is checked again, because the store's users may have changed since the plan was made. Now that the
         // source is sealed, they can no longer change.
-        return IsConditionTrue(context, Promotable) ? null : $"{NotReady} {MessageOf(context, Promotable)}";
+        StoredStandby state = StateOf(context);
+        return state.Promotability == Promotability.Ready ? null : $"{NotReady} {state.PromotabilityMessage}";
     }
 
     private static bool MayAwaitTrials(RestoreContext context)
     {
         TimeSpan? age = context.View.Now.UtcDateTime - context.Restore.Status.StartedAt;
-        string? reason = StatusWriter.ConditionOf(context.Layout.Cluster, Promotable)?.Reason;
-        bool areTrialsPending = reason is MemberUntried or ArchiveUntried;
+        bool areTrialsPending = StateOf(context).Promotability == Promotability.AwaitsTrials;
         return areTrialsPending && (age is null || age < TrialsMax);
     }
 
@@ -157,7 +158,7 @@ internal static class PromotionSteps
         return "Later writes that it has not replayed will be lost, even acknowledged ones, and their locks can be " +
             "granted again. The source stops only once it reads the mark in its archive, so keep clients away " +
             "from it. " +
-            (IsConditionTrue(context, Following) ? "It may still be running: prefer a switchover." : "");
+            (StateOf(context).IsFollowing ? "It may still be running: prefer a switchover." : "");
     }
 
     private static string DescribeStart(ClusterLayout layout)
@@ -167,9 +168,5 @@ internal static class PromotionSteps
             "(spec.standby.leaseWaitSeconds).";
     }
 
-    private static bool IsConditionTrue(RestoreContext context, string type) =>
-        StatusWriter.ConditionOf(context.Layout.Cluster, type)?.Status == "True";
-
-    private static string MessageOf(RestoreContext context, string type) =>
-        StatusWriter.ConditionOf(context.Layout.Cluster, type)?.Message ?? "";
+    private static StoredStandby StateOf(RestoreContext context) => StoredStandby.Read(context.Layout.Cluster);
 }

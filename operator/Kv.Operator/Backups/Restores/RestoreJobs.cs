@@ -2,7 +2,6 @@ using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Backups.Archives;
 using Kv.Operator.Clusters.Configuration;
-using Kv.Operator.Clusters.Status;
 using Kv.Operator.Resources;
 using Kv.Operator.Resources.Jobs;
 using Kv.Operator.Resources.MemberPods;
@@ -47,8 +46,7 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
         // With the variable KV_CLUSTER_REVISION, the Job waits until the archive has reached the cluster's revision.
         // Without a working archiver that wait is pointless, except for beforeDeletionOf, because an incomplete archive
         // could make the Job pick an earlier deletion of the key.
-        bool isArchiving = StatusWriter.ConditionOf(context.Layout.Cluster, ArchiveReconciler.ConditionType)
-            is { Reason: not ("Behind" or "PodNotRunning") };
+        bool isArchiving = StoredArchive.Read(context.Layout.Cluster).IsAdvancing;
         if (context is { From.Archive: { } moment, ClusterRevision: { } revision } &&
             (isArchiving || moment.BeforeDeletionOf is not null))
         {

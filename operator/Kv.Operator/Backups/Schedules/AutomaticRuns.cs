@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
@@ -7,23 +6,21 @@ using Kv.Operator.Backups.Snapshots.Model;
 
 namespace Kv.Operator.Backups.Schedules;
 
-/// <summary>Tells the snapshots that the operator has asked for from those that only have their labels, such as a
-/// manifest that was copied from one. Those would push real backups out of retention. The operator records each run in
-/// the cluster's status before it creates the KvSnapshot.</summary>
+/// <summary>Distinguishes the snapshots that the operator has asked for from snapshots that only have the same labels,
+/// for example because a user has copied the manifest of a scheduled snapshot. Such snapshots would push real backups
+/// out of retention. The distinction is possible because the operator records each run in the cluster's status before
+/// it creates the KvSnapshot.</summary>
 internal sealed class AutomaticRuns(IKubernetesClient client, ISnapshotEvents events)
 {
     private const string Reason = "SnapshotNotScheduled";
 
-    /// <summary>What follows the cluster's name in a snapshot of a schedule, a hibernation or an upgrade.</summary>
-    private const string NameEnding =
-        @"([0-9]{8}-[0-9]{4}-[0-9a-f]{4}(-[acr][0-9]+)?|asleep-[0-9]{8}-[0-9]{6}|before-[0-9.]+(-[0-9]+)?)";
-
     private static readonly string[] Labels =
         [SnapshotNames.ScheduleLabel, SnapshotNames.UpgradeLabel, SnapshotNames.CopyLabel];
 
-    /// <summary>Handles a new snapshot that has a run's label, although the cluster does not ask for it. If the
-    /// operator has created it, its request was withdrawn since, and it is deleted. Any other becomes manual.</summary>
-    /// <returns>Whether it has changed or deleted the snapshot.</returns>
+    /// <summary>Handles a new snapshot that has the label of an automatic snapshot, although the cluster's status does
+    /// not ask for that snapshot. If the operator has created the snapshot, the request has been withdrawn since, and
+    /// the snapshot is deleted. Any other such snapshot loses the label, and so becomes a manual snapshot.</summary>
+    /// <returns>Whether this method has changed or deleted the snapshot.</returns>
     public async Task<bool> RejectUnaskedAsync(V1KvSnapshot snapshot, V1KvCluster cluster, CancellationToken token)
     {
         bool isNew = snapshot.Status?.Phase is null;
@@ -54,15 +51,18 @@ internal sealed class AutomaticRuns(IKubernetesClient client, ISnapshotEvents ev
         return true;
     }
 
-    // A manifest that was copied from a snapshot has another name, or the record of that snapshot.
+    /// <summary>Whether the operator itself has probably created a snapshot. A manifest that a user has copied from a
+    /// snapshot has another name, or still has the annotation with that snapshot's status.</summary>
     private static bool LooksAutomatic(V1KvSnapshot snapshot, V1KvCluster cluster) =>
-        snapshot.GetAnnotation(SnapshotNames.Record) is null &&
-        Regex.IsMatch(snapshot.Name(), $@"\A{Regex.Escape(cluster.Name())}-{NameEnding}(-copy[0-9]*)?\z");
+        snapshot.GetAnnotation(SnapshotNames.Record) is null && RunNames.IsAutomatic(snapshot.Name(), cluster.Name());
 
+    /// <summary>Returns the label of an automatic snapshot that this snapshot may carry; null if the snapshot may carry
+    /// none.</summary>
     private async Task<string?> FindEarnedLabelAsync(
         V1KvSnapshot snapshot, KvClusterStatus? status, CancellationToken token)
     {
-        // Retention counts all copies of one snapshot as one. The schedule copies no restored snapshot.
+        // Any copy of a finished scheduled snapshot may carry the label, because retention counts all copies of one
+        // snapshot as one. The exception is the copy of a restored snapshot, which the schedule never makes.
         if (snapshot.Spec.CopyOf is { } name)
         {
             V1KvSnapshot? original = await client.GetAsync<V1KvSnapshot>(name, snapshot.Namespace(), token);

@@ -11,9 +11,9 @@ using Kv.Operator.Resources.Jobs;
 
 namespace Kv.Operator.Backups.Schedules;
 
-/// <summary>Tests the permissions in a schedule's destinations when they or their Secrets change, so that a mistake is
-/// reported at once and not at the first scheduled run. The test is repeated if it or a snapshot fails. Snapshots never
-/// wait for it.</summary>
+/// <summary>Tests the permissions in a schedule's destinations whenever a destination or its Secret changes, so that a
+/// problem is reported at once and not only at the first scheduled run. The test is repeated if it has failed, and
+/// after each failed snapshot. Snapshots never wait for the test.</summary>
 internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider clock)
 {
     public const string ConditionType = DestinationConditions.DestinationReady;
@@ -21,14 +21,15 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
 
     private readonly FolderJobs _jobs = new(client, clock);
 
-    /// <summary>Records which settings need no further test, and which have a result.</summary>
+    /// <summary>Notes in the schedule's status which attempts need no further test, and which settings have a result.
+    /// </summary>
     public static void Record(KvScheduleStatus status, AccessTest[] tests)
     {
         string[] settled = [.. tests.Where(test => test.Step.Recheck is null).Select(test => test.Attempt)];
-        string[] judged =
-            [.. tests.Where(test => test.Step.Condition?.Reason != "Checking").Select(test => test.Hash)];
+        string[] reported =
+            [.. tests.Where(test => test.Target.Access?.Outcome != AccessOutcome.Running).Select(test => test.Hash)];
         status.AccessChecked = settled.Length > 0 ? settled : null;
-        status.AccessReported = judged.Length > 0 ? judged : null;
+        status.AccessReported = reported.Length > 0 ? reported : null;
     }
 
     /// <returns>The test of the destination, followed by that of the copies' destination if there is one.</returns>
@@ -49,21 +50,28 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
         CancellationToken token)
     {
         DestinationState target = await DestinationState.ReadAsync(client, new(layout, destination), token);
-        KvScheduleStatus? before = layout.Cluster.Status?.Snapshots;
-        V1Condition? known = StatusWriter.ConditionOf(layout.Cluster, type);
         string hash = ShortHash.Of(string.Join(
             '\n', type, target.AccessHash, layout.Spec.Snapshots!.Retention is null, layout.Images.ForJobs));
-        string attempt = ShortHash.Of(
-            hash + snapshots.Where(each => each.Status?.Phase == SnapshotReport.Failed)
-                .MaxBy(SnapshotReport.TimeOf)?.Uid());
-        FolderStep step = known is not null && before?.AccessChecked?.Contains(attempt) == true
-            ? new FolderStep(known)
-            : ToStep(layout, type, destination, await _jobs.RunAsync(layout, destination, attempt, ["check"], token));
+        V1KvSnapshot? lastFailed =
+            snapshots.Where(each => each.Status?.Phase == SnapshotReport.Failed).MaxBy(SnapshotReport.TimeOf);
+        string attempt = ShortHash.Of(hash + lastFailed?.Uid());
+        AccessTest ToTest(AccessResult result, FolderStep step) =>
+            new(target with { Access = result }, hash, attempt, step);
 
-        // The result for the same settings stays visible while the test is repeated.
-        if (step.Condition?.Reason == "Checking" && known is not null && before?.AccessReported?.Contains(hash) == true)
-            step = step with { Condition = known };
-        return new AccessTest(target with { Access = step.Condition }, hash, attempt, step);
+        KvScheduleStatus? before = layout.Cluster.Status?.Snapshots;
+        var stored = StoredAccess.Read(layout.Cluster, type);
+        if (stored is not null && before?.AccessChecked?.Contains(attempt) == true)
+            return ToTest(stored.Result, new FolderStep(stored.Condition));
+
+        FolderOutcome outcome = await _jobs.RunAsync(layout, destination, attempt, ["check"], token);
+        FolderStep next = ToStep(layout, type, destination, outcome);
+        AccessResult fresh = StoredAccess.Of(next.Condition!).Result;
+
+        // While the test is repeated with the same settings, its last result stays in force.
+        bool isRepetition = fresh.Outcome == AccessOutcome.Running && before?.AccessReported?.Contains(hash) == true;
+        return isRepetition && stored is not null
+            ? ToTest(stored.Result, next with { Condition = stored.Condition })
+            : ToTest(fresh, next);
     }
 
     private FolderStep ToStep(
@@ -73,7 +81,7 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
         FolderStep Report(string status, string reason, string text) => new(StatusWriter.Condition(
             layout.Cluster, type, new Assessment(status, reason, place + text), clock.GetUtcNow().UtcDateTime));
 
-        if (outcome.Failure is var (_, reason, cause))
+        if (outcome.Failure is { Reason: var reason, Message: var cause })
         {
             return reason == FolderOutcome.ImageTooOld
                 ? Report("Unknown", reason, $"was not tested. {cause}") with { Finished = outcome.Job }
@@ -83,21 +91,25 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
         if (JobResult.Parse<MissingRights>(outcome.Output) is not { } missing)
         {
             string doing = outcome.Delay is { } why ? $"waits for the Job that tests it: {why}" : "is being tested.";
-            return Report("Unknown", "Checking", doing) with { Recheck = outcome.Recheck };
+            return Report("Unknown", StoredAccess.RunningReason, doing) with { Recheck = outcome.Recheck };
         }
 
         static string Lack(string? right, string purpose) =>
             right is null ? "" : $" The credentials lack {right}, to {purpose}.";
         string lacks = Lack(missing.Write, "take snapshots") + Lack(missing.Read, "verify and restore snapshots") +
             Lack(missing.Delete, "delete snapshots") + Lack(missing.List, "list snapshots and restore the newest");
-        bool isUsable = missing is { Write: null, Read: null } &&
-            (missing.Delete is null || layout.Spec.Snapshots!.Retention is null);
+        bool canWriteAndRead = missing is { Write: null, Read: null };
+        bool blocksRetention = missing.Delete is not null && layout.Spec.Snapshots!.Retention is not null;
+        bool isUsable = canWriteAndRead && !blocksRetention;
         return isUsable
             ? Report("True", "AccessTested", $"accepts snapshots.{lacks}") with { Finished = outcome.Job }
             : Report("False", "RightMissing", $"denies access.{lacks}") with { Recheck = outcome.Recheck };
     }
 }
 
-/// <param name="Hash">Covers all that the result depends on.</param>
-/// <param name="Attempt">Also changes with each failed snapshot.</param>
+/// <summary>The state of the access test for one destination.</summary>
+/// <param name="Target">The destination, with the result of the test.</param>
+/// <param name="Hash">The hash of all settings and credentials on which the result depends.</param>
+/// <param name="Attempt">A hash that changes with those settings, and also with each failed snapshot. The test runs
+/// again when this hash changes.</param>
 internal sealed record AccessTest(DestinationState Target, string Hash, string Attempt, FolderStep Step);

@@ -11,12 +11,13 @@ using Kv.Operator.Resources.Jobs;
 
 namespace Kv.Operator.Backups.Schedules;
 
-/// <summary>Computes the ForeignBackups condition of a cluster that started empty or from copied volumes. Such a
-/// cluster may stand in for a lost one, as when a GitOps tool applies its manifest again, or run beside its original.
-/// Every snapshot in its folder that is older than the KvCluster is then another cluster's.</summary>
+/// <summary>Searches a schedule's folder for another cluster's snapshots, and reports the result in the condition
+/// ForeignBackups. The search runs for a cluster that has started empty or from copied volumes. Such a cluster may
+/// stand in for a lost cluster, as when a GitOps tool applies the manifest again, or it may run beside its original.
+/// Every snapshot in the folder that is older than the KvCluster is then another cluster's.</summary>
 internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider clock)
 {
-    public const string ConditionType = "ForeignBackups";
+    public const string ConditionType = StoredForeignBackups.ConditionType;
 
     private static readonly TimeSpan BetweenChecks = TimeSpan.FromDays(1);
     private static readonly TimeSpan ForPrerequisites = TimeSpan.FromSeconds(10);
@@ -25,62 +26,78 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
     private readonly SnapshotPrerequisites _prerequisites = new(client);
     private readonly JobRunner _jobs = new(client, clock);
 
-    public static V1Condition? ConditionOf(V1KvCluster cluster) =>
-        cluster.Status?.Conditions?.FirstOrDefault(each => each.Type == ConditionType);
-
-    /// <summary>Whether the schedule's current destination has yet to be checked. A failed check is repeated before
-    /// each run.</summary>
+    /// <summary>Whether the schedule's present destination has yet to be searched. Scheduled snapshots wait for that
+    /// search. A search that has failed is due again before each run of the schedule.</summary>
     public static bool IsUndecided(ClusterLayout layout)
     {
         if (layout.Spec.Snapshots is null || layout.Cluster.Status is not { ClusterId: not null } status)
             return false;
-        if (ConditionOf(layout.Cluster) is { } known)
-        {
-            return !IsCurrent(layout.Cluster) ||
-                (known.Status == "Unknown" && status.Snapshots?.DestinationCheckedAt < status.Snapshots?.LastRun);
-        }
 
-        return status is { Snapshots: null or { LastSuccess: null }, LastRecovery: null } &&
-            (status.CopiedAt is not null ||
-                (layout.RestoredFrom is null && SnapshotLineage.WasFormedBy(layout, layout.Uid)));
+        var stored = StoredForeignBackups.Read(layout.Cluster);
+        if (stored.Result == ForeignSearch.NoResult)
+            return NeedsFirstSearch(layout, status);
+        if (!stored.IsCurrent)
+            return true;
+        bool hasRunStartedSince = status.Snapshots?.DestinationCheckedAt < status.Snapshots?.LastRun;
+        return stored.Result == ForeignSearch.Failed && hasRunStartedSince;
     }
 
-    /// <summary>Whether the search for another cluster's snapshots is due, but has failed or has not finished. Such a
-    /// search says nothing about the folder.</summary>
+    /// <summary>Whether the search for another cluster's snapshots is due, has failed or has not finished. In each of
+    /// these cases, the operator does not know what the folder holds.</summary>
     public static bool IsUnknown(ClusterLayout layout) =>
-        IsUndecided(layout) || ConditionOf(layout.Cluster)?.Status == "Unknown";
+        IsUndecided(layout) ||
+        StoredForeignBackups.Read(layout.Cluster).Result is ForeignSearch.Running or ForeignSearch.Failed;
 
-    /// <param name="status">Updated with the time and the destination of the last check.</param>
+    /// <summary>Starts the search or reads its result, if a search is due.</summary>
+    /// <param name="status">The status to save. This method sets the time and the destination of the last search in it.
+    /// </param>
     public async Task<DestinationCheck> CheckAsync(
         ClusterLayout layout, DestinationState target, KvScheduleStatus status, CancellationToken cancellationToken)
     {
-        DestinationCheck check = await AdvanceAsync(layout, $"{target.AccessHash[..7]}-list", cancellationToken);
-        bool isCurrent = !ReferenceEquals(check.Condition, ConditionOf(layout.Cluster)) || IsCurrent(layout.Cluster);
+        V1KvCluster cluster = layout.Cluster;
+        var stored = StoredForeignBackups.Read(cluster);
+        DestinationCheck check =
+            await AdvanceAsync(layout, stored, $"{target.AccessHash[..7]}-list", cancellationToken);
+        bool isAboutPresentDestination = check.IsNew || stored.IsCurrent;
         status.DestinationCheckedAt = check.CheckedAt;
-        status.CheckedDestination = isCurrent ? target.Place : layout.Cluster.Status?.Snapshots?.CheckedDestination;
-        return isCurrent || check.Condition is null
-            ? check
-            : check with { Condition = Checking(layout.Cluster) };
+        status.CheckedDestination =
+            isAboutPresentDestination ? target.Place : cluster.Status?.Snapshots?.CheckedDestination;
+        if (isAboutPresentDestination || check.Result == ForeignSearch.NoResult)
+            return check;
+
+        // The stored result is about an earlier destination, so it gives way to a note that the search is running.
+        DestinationCheck running = Report(cluster, ForeignSearch.Running, "is being checked for earlier snapshots.");
+        return check with { Result = running.Result, Condition = running.Condition };
     }
 
-    private static bool IsCurrent(V1KvCluster cluster) => ConditionOf(cluster) is { Reason: not "Checking" } known &&
-        FolderJobs.IsAbout(known, cluster.Status.Snapshots?.CheckedDestination, cluster.Spec.Snapshots!.Destination);
-
-    private V1Condition? Checking(V1KvCluster cluster) =>
-        Report(cluster, "Unknown", "Checking", "is being checked for earlier snapshots.").Condition;
+    /// <summary>Whether a cluster that has never been searched needs a search: it has taken no scheduled snapshot yet,
+    /// and has started from copied volumes or without any data.</summary>
+    private static bool NeedsFirstSearch(ClusterLayout layout, KvClusterStatus status)
+    {
+        if (status.Snapshots?.LastSuccess is not null || status.LastRecovery is not null)
+            return false;
+        if (status.CopiedAt is not null)
+            return true;
+        return layout.RestoredFrom is null && SnapshotLineage.WasFormedBy(layout, layout.Uid);
+    }
 
     private async Task<DestinationCheck> AdvanceAsync(
-        ClusterLayout layout, string jobName, CancellationToken cancellationToken)
+        ClusterLayout layout, StoredForeignBackups stored, string jobName, CancellationToken cancellationToken)
     {
         V1KvCluster cluster = layout.Cluster;
-        V1Condition? known = ConditionOf(cluster);
         DateTime? checkedAt = cluster.Status?.Snapshots?.DestinationCheckedAt;
-        bool isStale = known is { Status: not "False" } && !(clock.GetUtcNow().UtcDateTime - checkedAt < BetweenChecks);
-        if (!isStale && !IsUndecided(layout))
-            return new DestinationCheck(known, checkedAt);
+        var unchanged = new DestinationCheck(stored.Result, stored.Condition, checkedAt);
+
+        // A search that has found snapshots or has failed is repeated daily, because the folder may have been emptied
+        // or repaired since.
+        bool isRepeatedDaily = stored.Result is not (ForeignSearch.NoResult or ForeignSearch.NoneFound);
+        bool isRecent = clock.GetUtcNow().UtcDateTime - checkedAt < BetweenChecks;
+        bool isDue = (isRepeatedDaily && !isRecent) || IsUndecided(layout);
+        if (!isDue)
+            return unchanged;
 
         var folder = new BackupFolder(layout, layout.Spec.Snapshots!.Destination);
-        var waiting = new DestinationCheck(known, checkedAt) { Recheck = ForJob };
+        DestinationCheck waiting = unchanged with { Recheck = ForJob };
         if (await client.GetAsync<V1Job>(
             folder.JobName(jobName), layout.Namespace, cancellationToken) is { } running)
         {
@@ -90,7 +107,7 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
         if (await FindObjectsAsync(cluster, folder, cancellationToken) is { } found)
             return Found(cluster, found);
         if (await _prerequisites.FindAsync(folder, cancellationToken) is not null)
-            return waiting with { Recheck = ForPrerequisites }; // The first snapshot reports the same problem.
+            return waiting with { Recheck = ForPrerequisites }; // The first snapshot will report what is missing.
 
         string before = TimeConverter.ToText(cluster.CreationTimestamp() ?? DateTime.UnixEpoch);
         V1Job job = folder.SnapshotCommand(jobName, "latest", $"--before={before}");
@@ -110,20 +127,24 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
             string url = folder.Url;
             DestinationCheck check = listing.Count > 0
                 ? Found(cluster, listing with { Location = SnapshotStorage.LocationOf(listing.Location ?? url) })
-                : Report(cluster, "False", "NoneFound", "holds no snapshots of an earlier cluster.");
+                : Report(cluster, ForeignSearch.NoneFound, "holds no snapshots of an earlier cluster.");
             return check with { Finished = job };
         }
 
-        // The first scheduled snapshot waits for the result, so a failed attempt is not retried.
+        // A Job that has failed is reported and not started again at once, because the first scheduled snapshot waits
+        // for the result of the search.
         V1JobCondition? failed = _jobs.FailureOf(job, answer);
         if (failed is null && !JobConditions.IsComplete(job) && !answer.HasEnded)
             return null;
-        string cause = answer.HasEnded && answer.Failure is null
+        bool isUnknownCommand = answer.HasEnded && answer.Failure is null;
+        string cause = isUnknownCommand
             ? "The members' image may be too old for this check."
             : answer.Problem ?? failed?.Message ?? "The Job's result was lost.";
         return Failed(cluster, cause) with { Finished = job };
     }
 
+    /// <summary>Looks for KvSnapshots that show, without a Job, that an earlier cluster of this name has written to the
+    /// folder. Returns null if there are none.</summary>
     private async Task<Listing?> FindObjectsAsync(
         V1KvCluster cluster, BackupFolder folder, CancellationToken cancellationToken)
     {
@@ -131,11 +152,10 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
         V1KvSnapshot[] earlier =
         [
             .. (await client.ListAsync<V1KvSnapshot>(cluster.Namespace(), cancellationToken: cancellationToken))
-                .Where(each =>
-                    each.Spec.Cluster == cluster.Name() &&
-                        AllowedDestinations.Describe(each.Spec.Destination) == place &&
-                    SnapshotReport.IsGood(each) && each.Status.CompletedAt < cluster.CreationTimestamp() &&
-                    SnapshotLineage.OtherNamespaceOf(each) is null),
+                .Where(each => each.Spec.Cluster == cluster.Name())
+                .Where(each => AllowedDestinations.Describe(each.Spec.Destination) == place)
+                .Where(each => SnapshotReport.IsGood(each) && each.Status.CompletedAt < cluster.CreationTimestamp())
+                .Where(each => SnapshotLineage.OtherNamespaceOf(each) is null),
         ];
         return earlier.MaxBy(SnapshotReport.TimeOf) is { } newest
             ? new Listing(earlier.Length, newest.Status.Location, newest.Status.CompletedAt)
@@ -151,35 +171,49 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
             : $"holds snapshots from before this cluster was started from copied volumes. {newest}";
         return Report(
             cluster,
-            "True",
-            "Found",
+            ForeignSearch.Found,
             $"{problem} The files are kept, and this cluster's scheduled snapshots go to the subfolder " +
             $"{cluster.Status.ClusterId}.");
     }
 
-    private DestinationCheck Failed(V1KvCluster cluster, string cause) =>
-        ConditionOf(cluster) is { Status: "True" } known && IsCurrent(cluster)
-            ? new DestinationCheck(known, clock.GetUtcNow().UtcDateTime)
-            : Report(cluster, "Unknown", "CheckFailed", $"could not be checked for earlier snapshots. {cause}");
-
-    private DestinationCheck Report(V1KvCluster cluster, string status, string reason, string text)
+    /// <summary>Reports a search that has failed. If an earlier search has found another cluster's snapshots in the
+    /// same destination, that result stays.</summary>
+    private DestinationCheck Failed(V1KvCluster cluster, string cause)
     {
-        DateTime now = clock.GetUtcNow().UtcDateTime;
-        V1Condition condition = StatusWriter.Condition(
-            cluster, ConditionType, new Assessment(status, reason, PlaceOf(cluster.Spec.Snapshots!) + text), now);
-        return new DestinationCheck(condition, now);
+        var stored = StoredForeignBackups.Read(cluster);
+        return stored is { Result: ForeignSearch.Found, IsCurrent: true }
+            ? new DestinationCheck(stored.Result, stored.Condition, clock.GetUtcNow().UtcDateTime)
+            : Report(cluster, ForeignSearch.Failed, $"could not be checked for earlier snapshots. {cause}");
     }
 
-    private static string PlaceOf(SnapshotScheduleSpec schedule) => FolderJobs.PlaceOf(schedule.Destination);
+    /// <param name="text">The rest of a message that begins with the name of the destination.</param>
+    private DestinationCheck Report(V1KvCluster cluster, ForeignSearch result, string text)
+    {
+        string message = FolderJobs.PlaceOf(cluster.Spec.Snapshots!.Destination) + text;
+        Assessment assessment = result switch
+        {
+            ForeignSearch.Found => Assessment.True("Found", message),
+            ForeignSearch.NoneFound => Assessment.False("NoneFound", message),
+            ForeignSearch.Running => Assessment.Unknown(StoredForeignBackups.RunningReason, message),
+            _ => Assessment.Unknown("CheckFailed", message),
+        };
+        DateTime now = clock.GetUtcNow().UtcDateTime;
+        V1Condition condition = StatusWriter.Condition(cluster, ConditionType, assessment, now);
+        return new DestinationCheck(result, condition, now) { IsNew = true };
+    }
 
     private sealed record Listing(int Count, string? Location, DateTime? Time);
 }
 
-/// <summary>The state of the check for another cluster's backups.</summary>
-/// <param name="Condition">Null if the cluster needs no check, or the first one is still running.</param>
-internal sealed record DestinationCheck(V1Condition? Condition, DateTime? CheckedAt)
+/// <summary>The state of the search for another cluster's snapshots after one reconcile.</summary>
+/// <param name="Condition">The condition to save; null if the cluster needs no search, or if its first search is still
+/// running.</param>
+internal sealed record DestinationCheck(ForeignSearch Result, V1Condition? Condition, DateTime? CheckedAt)
 {
-    /// <summary>The Job to delete once the condition is saved.</summary>
+    /// <summary>Whether this reconcile has produced the result, instead of taking it from the stored status.</summary>
+    public bool IsNew { get; init; }
+    /// <summary>The finished Job, which is deleted once its result is saved in the status; null if there is no such
+    /// Job.</summary>
     public V1Job? Finished { get; init; }
 
     public TimeSpan? Recheck { get; init; }

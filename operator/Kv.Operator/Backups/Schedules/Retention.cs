@@ -5,13 +5,13 @@ using Kv.Operator.Clusters.Configuration.Times;
 
 namespace Kv.Operator.Backups.Schedules;
 
-/// <summary>Selects the scheduled snapshots to delete. A verified snapshot expires when no retention rule keeps it. The
-/// newest verified snapshot, locked ones and all unfinished ones are always kept. The last three failed snapshots are
-/// kept for diagnosis. Only a verified snapshot of a regular run pushes older ones out. A restored one never does,
-/// because any user who may create a KvSnapshot can make it look restored.
-///
-/// An unconfirmed snapshot expires like a verified one. Newer unconfirmed ones also count towards keepLast for it.
-/// </summary>
+/// <summary>Selects the snapshots of a schedule that are to be deleted. A verified snapshot expires when no retention
+/// rule keeps it. The newest verified snapshot, all locked snapshots and all unfinished snapshots are always kept. The
+/// last three failed snapshots are kept for diagnosis.
+/// <para>Only a verified snapshot of a regular run, or of its retry, pushes older snapshots out. A restored snapshot
+/// never does, because any user who may create a KvSnapshot can make it look restored.</para>
+/// <para>An unconfirmed snapshot, whose file was written but could not be verified, expires like a verified snapshot.
+/// It also expires when enough newer unconfirmed snapshots exist to fill keepLast.</para></summary>
 public static class Retention
 {
     private const int FailedMax = 3;
@@ -29,10 +29,12 @@ public static class Retention
             return [.. failed];
 
         DateTime? oldest = DurationText.Parse(retention.KeepFor) is { } span ? (now - span).UtcDateTime : null;
-        V1KvSnapshot? lastKept = Counted(over).ElementAtOrDefault(Math.Max(1, retention.KeepLast ?? 1) - 1);
-        V1KvSnapshot? lastUnconfirmed = over.Where(each => SnapshotReport.IsUnconfirmed(each) && !IsRestored(each))
-            .ElementAtOrDefault(Math.Max(FailedMax, retention.KeepLast ?? 0) - 1);
+        int keepLast = Math.Max(1, retention.KeepLast ?? 1);
+        V1KvSnapshot? lastKept = Counted(over).ElementAtOrDefault(keepLast - 1);
         IEnumerable<V1KvSnapshot> aged = OlderThan(lastKept).Where(SnapshotReport.IsWhole);
+
+        V1KvSnapshot? lastUnconfirmed = over.Where(each => SnapshotReport.IsUnconfirmed(each) && !IsRestored(each))
+            .ElementAtOrDefault(Math.Max(FailedMax, keepLast) - 1);
         IEnumerable<V1KvSnapshot> surplus = OlderThan(lastUnconfirmed).Where(SnapshotReport.IsUnconfirmed);
         return [.. failed, .. aged.Union(surplus).Where(each => !IsKeptByTime(each))];
 
@@ -41,29 +43,36 @@ public static class Retention
             SnapshotReport.TimeOf(each) >= oldest || each.Status.LockedUntil >= now.UtcDateTime;
     }
 
-    /// <summary>When a successful snapshot will expire if the coming runs succeed; null if they are too few, or
-    /// nothing expires.</summary>
+    /// <summary>Predicts when a successful snapshot will expire, on the assumption that the coming runs succeed.
+    /// Returns null if the retention deletes nothing, or if the coming runs are too few to push the snapshot out.
+    /// </summary>
     public static DateTime? ExpiryOf(
         V1KvSnapshot snapshot, IEnumerable<V1KvSnapshot> group, SnapshotRetention? retention, DateTime[] runs)
     {
         DateTime taken = SnapshotReport.TimeOf(snapshot);
-        int lacking = (retention?.KeepLast ?? 1) - Counted(group).Count(each => SnapshotReport.TimeOf(each) > taken);
-        if (retention is null or { KeepLast: null, KeepFor: null } || lacking > runs.Length)
+        int newerCount = Counted(group).Count(each => SnapshotReport.TimeOf(each) > taken);
+        int runsNeeded = (retention?.KeepLast ?? 1) - newerCount;
+        if (retention is null or { KeepLast: null, KeepFor: null } || runsNeeded > runs.Length)
             return null;
-        DateTime? aged = DurationText.Parse(retention.KeepFor) is { } span ? After(taken, span) : taken;
-        return aged is null
-            ? null
-            : new[] { aged, lacking > 0 ? runs[lacking - 1] : taken, snapshot.Status.LockedUntil }.Max();
+
+        DateTime? tooOldAt = DurationText.Parse(retention.KeepFor) is { } keepFor ? After(taken, keepFor) : taken;
+        if (tooOldAt is null)
+            return null;
+        DateTime pushedOutAt = runsNeeded > 0 ? runs[runsNeeded - 1] : taken;
+        return new[] { tooOldAt, pushedOutAt, snapshot.Status.LockedUntil }.Max();
     }
 
-    /// <returns>Null if the sum is beyond the calendar.</returns>
+    /// <summary>Adds a span to a time. Returns null if either is missing, or if the sum is later than the largest
+    /// possible date.</summary>
     public static DateTime? After(DateTime? time, TimeSpan? span) =>
         span < DateTime.MaxValue - time ? time + span : null;
 
     private static bool IsRestored(V1KvSnapshot snapshot) => snapshot.Status?.Restored == true;
 
-    /// <summary>A change of the settings repeats a copy. Only the first copy of each snapshot counts.</summary>
+    /// <summary>Returns the snapshots that count towards keepLast. A change of the settings repeats the copy of a
+    /// snapshot, and only the first copy of each snapshot counts.</summary>
     private static IEnumerable<V1KvSnapshot> Counted(IEnumerable<V1KvSnapshot> snapshots) => snapshots
         .Where(each => SnapshotReport.IsGood(each) && !IsRestored(each) && !SchedulePlan.IsExtraRun(each))
-        .GroupBy(each => each.Spec.CopyOf ?? each.Name()).Select(same => same.MinBy(SnapshotReport.TimeOf)!);
+        .GroupBy(each => each.Spec.CopyOf ?? each.Name())
+        .Select(same => same.MinBy(SnapshotReport.TimeOf)!);
 }

@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
@@ -6,24 +5,31 @@ using Kv.Operator.Backups.Destinations;
 using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Configuration.Times;
+using Kv.Operator.Clusters.Model;
 
 namespace Kv.Operator.Backups.Schedules;
 
-/// <summary>The next steps of a snapshot schedule, computed from its status and the existing snapshots.</summary>
-/// <param name="Status">The status to save.</param>
-/// <param name="Condition">The BackupReady condition.</param>
-/// <param name="Misplaced">Pending snapshots with an outdated destination. They are deleted because they would block
-/// later runs.</param>
-/// <param name="Expired">Snapshots to delete, unless a restore is using them.</param>
-/// <param name="Due">When the next run is due, or the last one becomes too old; null if neither will happen.</param>
-internal sealed partial record SchedulePlan(
+/// <summary>The next steps of a snapshot schedule, computed from the schedule's status and the existing snapshots.
+/// </summary>
+/// <param name="Status">The schedule's status to save. Its field Current names the snapshot that must exist.</param>
+/// <param name="Backup">Whether a recent backup exists.</param>
+/// <param name="Condition">The condition BackupReady, which reports the assessment of the backup.</param>
+/// <param name="Misplaced">The pending snapshots whose destination is no longer the spec's. They are deleted, because
+/// they would block later runs.</param>
+/// <param name="Expired">The snapshots to delete, unless a restore is using them.</param>
+/// <param name="Due">When the next run is due or the newest snapshot becomes too old, whichever is earlier; null if
+/// neither will happen.</param>
+internal sealed record SchedulePlan(
     KvScheduleStatus Status,
+    Assessment Backup,
     V1Condition Condition,
     IReadOnlyList<V1KvSnapshot> Misplaced,
     IReadOnlyList<V1KvSnapshot> Expired,
     DateTimeOffset? Due)
 {
     public const string ConditionType = DestinationConditions.BackupReady;
+
+    private const string InvalidSchedule = nameof(InvalidSchedule);
 
     private static readonly TimeSpan BetweenRunsMin = TimeSpan.FromMinutes(1);
 
@@ -34,68 +40,89 @@ internal sealed partial record SchedulePlan(
         SnapshotScheduleSpec spec = cluster.Spec.Snapshots!;
         KvScheduleStatus status = KubernetesJson.Clone(cluster.Status?.Snapshots ?? new KvScheduleStatus());
         var condition = new BackupCondition(cluster, target, keys, now);
-        (CronSchedule? cron, string? mistake) = ChooseSchedule(spec, status);
+        (CronSchedule? cron, string? problem) = ChooseSchedule(spec, status);
         if (cron is null)
-            return new SchedulePlan(status, condition.Refuse(mistake!), [], [], Due: null);
+        {
+            var invalid = Assessment.False(InvalidSchedule, problem!);
+            return new SchedulePlan(status, invalid, condition.ToCondition(invalid), [], [], Due: null);
+        }
 
+        // Note what has become of the earlier runs.
         V1KvSnapshot[] snapshots = found.Scheduled;
         status.Since ??= now.UtcDateTime;
         status.Current = CurrentOf(status, found, spec.Destination);
         status.LastSuccess = new[] { status.LastSuccess, BackupCondition.NewestOf(snapshots) }.Max();
+
+        // Start a run if one is due.
         bool isActive = spec.Suspend != true && !IsHibernated(cluster) && !ClusterLayout.IsStandbyCluster(cluster);
         bool mayStart = isActive && status.Current is null && snapshots.All(SnapshotReport.IsOver);
         Start(cluster, cron, status, mayStart, now);
-        DateTimeOffset? retry = null;
+        DateTimeOffset? retryAt = null;
         if (mayStart && status.Current is null)
-            retry = StartUnscheduled(cluster, snapshots, target, status, now);
+        {
+            retryAt = StartUnscheduled(cluster, snapshots, target, status, now);
+        }
         else if (mayStart)
-            (status.LastRunSettings, status.Retries) = (target.Hash, null);
+        {
+            status.LastRunSettings = target.Hash;
+            status.Retries = null;
+        }
 
-        DateTimeOffset? next = isActive ? new[] { cron.Next(now), retry }.Min() : null;
-        status.NextRun = next?.UtcDateTime;
+        DateTimeOffset? nextRun = isActive ? new[] { cron.Next(now), retryAt }.Min() : null;
+        status.NextRun = nextRun?.UtcDateTime;
         status.OldKeys = found.FindOldKeys(spec, keys, isActive ? RunsAfter(cron, now) : []);
+
+        // Assess the backups. Without a snapshot, their age counts from the start of the schedule or the last restore.
         DateTime? newest = BackupCondition.NewestOf(snapshots, status.RestoredAt);
         DateTimeOffset? staleAt = StaleAt(cron, newest ?? new[] { status.Since, status.RestoredAt }.Max()!.Value);
+        Assessment backup = condition.Assess(snapshots, status, staleAt);
+        if (problem is not null)
+            backup = Assessment.False(InvalidSchedule, $"{problem} {backup.Message}");
+
+        // Select the snapshots to delete.
+        IEnumerable<V1KvSnapshot> misplaced = snapshots.Where(each =>
+            each.DeletionTimestamp() is null && SnapshotReport.HasOutdatedDestination(each, spec.Destination));
         IEnumerable<V1KvSnapshot> expired = Retention.Expired(snapshots, spec.Retention, now)
             .Concat(Retention.Expired(found.Upgrades, spec.Retention, now));
-        V1Condition assessment = condition.Judge(snapshots, status, staleAt);
-        return new SchedulePlan(
-            status,
-            mistake is null ? assessment : condition.Refuse($"{mistake} {assessment.Message}"),
-            [
-                .. snapshots.Where(each =>
-                    each.DeletionTimestamp() is null && SnapshotReport.HasOutdatedDestination(each, spec.Destination)),
-            ],
-            [.. expired],
-            new[] { next, staleAt }.Where(each => each > now).Min());
+        DateTimeOffset? due = new[] { nextRun, staleAt }.Where(each => each > now).Min();
+        return new SchedulePlan(status, backup, condition.ToCondition(backup), [.. misplaced], [.. expired], due);
     }
 
     public static bool IsHibernated(V1KvCluster cluster) =>
         cluster.Spec.Hibernated == true || cluster.Status?.Hibernation is not null;
 
-    /// <summary>Whether this snapshot follows a restore or a change of the settings, or is the copy of one. Either may
-    /// have been a mistake, so it takes the place of no earlier backup.</summary>
-    public static bool IsExtraRun(V1KvSnapshot snapshot) => ExtraRunName().IsMatch(snapshot.Name());
+    /// <summary>Whether a snapshot, or the original of a copy, was taken because of a restore or a change of the
+    /// settings. The restore or the change may have been a mistake, so such a snapshot pushes no earlier backup out of
+    /// retention.</summary>
+    public static bool IsExtraRun(V1KvSnapshot snapshot) =>
+        RunNames.KindOf(snapshot) is RunKind.AfterChange or RunKind.AfterRestore;
 
-    /// <summary>Records the spec's schedule if it is valid, and otherwise falls back on the recorded one.</summary>
-    private static (CronSchedule? Cron, string? Mistake) ChooseSchedule(
+    /// <summary>Chooses the cron expression that is in force. If the spec's expression is valid, it is saved in the
+    /// status. Otherwise the last valid expression from the status stays in force.</summary>
+    /// <returns>The expression, which is null if the schedule cannot run, and the problem of the spec, which is null if
+    /// the spec is valid.</returns>
+    private static (CronSchedule? Cron, string? Problem) ChooseSchedule(
         SnapshotScheduleSpec spec, KvScheduleStatus status)
     {
-        if (new[] { spec.Deadline, spec.Retention?.KeepFor }
-            .FirstOrDefault(text => text is not null && DurationText.Parse(text) is null) is { } span)
+        string?[] durations = [spec.Deadline, spec.Retention?.KeepFor];
+        string? invalid = durations.FirstOrDefault(text => text is not null && DurationText.Parse(text) is null);
+        if (invalid is not null)
+            return (null, $"'{invalid}' is not a duration such as 90m, 12h or 30d");
+
+        (CronSchedule? cron, string? problem) = Parse(spec.Schedule, spec.TimeZone);
+        if (problem is null)
         {
-            return (null, $"'{span}' is not a duration such as 90m, 12h or 30d");
+            status.Schedule = spec.Schedule;
+            status.TimeZone = spec.TimeZone;
+            return (cron, null);
         }
 
-        (CronSchedule? cron, string? mistake) = Parse(spec.Schedule, spec.TimeZone);
-        if (mistake is null)
-            (status.Schedule, status.TimeZone) = (spec.Schedule, spec.TimeZone);
-        else if (status.Schedule is { } last && Parse(last, status.TimeZone).Cron is { } kept)
-            return (kept, $"{mistake.TrimEnd('.')}. The schedule stays '{last}' in {status.TimeZone ?? "UTC"}.");
-        return (cron, mistake);
+        if (status.Schedule is { } last && Parse(last, status.TimeZone).Cron is { } kept)
+            return (kept, $"{problem.TrimEnd('.')}. The schedule stays '{last}' in {status.TimeZone ?? "UTC"}.");
+        return (null, problem);
     }
 
-    private static (CronSchedule? Cron, string? Mistake) Parse(string schedule, string? timeZone)
+    private static (CronSchedule? Cron, string? Problem) Parse(string schedule, string? timeZone)
     {
         try
         {
@@ -107,9 +134,9 @@ internal sealed partial record SchedulePlan(
         }
     }
 
-    /// <summary>Records a run that repeats a failed one, or that follows a change of the settings. Another attempt at
-    /// a regular run is named with -a, and an extra run with -c.</summary>
-    /// <returns>The time of a retry that is not due yet.</returns>
+    /// <summary>Records a run outside the cron expression in the status, if the last run has failed or the settings
+    /// have changed since the newest snapshot.</summary>
+    /// <returns>The time of such a run if it is needed but not due yet; otherwise null.</returns>
     private static DateTimeOffset? StartUnscheduled(
         V1KvCluster cluster,
         V1KvSnapshot[] snapshots,
@@ -118,30 +145,46 @@ internal sealed partial record SchedulePlan(
         DateTimeOffset now)
     {
         V1KvSnapshot? failed = BackupCondition.FindFailure(snapshots);
-        bool hasChanged = status.LastRunSettings != target.Hash;
-        int retries = status.Retries ?? 0;
-        if (failed is null && !(BackupCondition.FindNewest(snapshots) is { } newest && IsOutdated(newest, target)))
+        bool isNewestOutdated = BackupCondition.FindNewest(snapshots) is { } newest && IsOutdated(newest, target);
+        if (failed is null && !isNewestOutdated)
             return null;
 
-        // With the same settings, even a run that has succeeded is never followed by another at once.
-        DateTime due = failed is null ? (status.LastRun ?? DateTime.UnixEpoch) + BetweenRunsMin
+        // A run starts at once only after a change of the settings. With the same settings it waits, even after a run
+        // that has succeeded, so that runs cannot follow each other without a pause.
+        bool haveSettingsChanged = status.LastRunSettings != target.Hash;
+        int retries = status.Retries ?? 0;
+        DateTime due = failed is null
+            ? (status.LastRun ?? DateTime.UnixEpoch) + BetweenRunsMin
             : target.RetryTimeOf(failed, retries);
-        if (!hasChanged && Utc(due) > now)
+        if (!haveSettingsChanged && Utc(due) > now)
             return Utc(due);
-        status.UnscheduledRuns = (status.UnscheduledRuns ?? 0) + 1;
-        char kind = failed is null || IsExtraRun(failed) ? 'c' : 'a';
-        (status.LastRun, status.Current) = (now.UtcDateTime, $"{NameOf(cluster, now)}-{kind}{status.UnscheduledRuns}");
-        (status.LastRunSettings, status.Retries) = (target.Hash, hasChanged ? null : retries + 1);
+
+        int number = (status.UnscheduledRuns ?? 0) + 1;
+        RunKind kind = failed is null || IsExtraRun(failed) ? RunKind.AfterChange : RunKind.Retry;
+        status.UnscheduledRuns = number;
+        status.Current = RunNames.OfIrregularRun(cluster, now, kind, number);
+        status.LastRun = now.UtcDateTime;
+        status.LastRunSettings = target.Hash;
+        status.Retries = haveSettingsChanged ? null : retries + 1;
         return null;
     }
 
-    /// <summary>Credentials may be renewed every few minutes. So between two regular runs, only their first change
-    /// gets a snapshot, and the access test vouches for later ones. It also vouches for a snapshot without a hash.
-    /// </summary>
-    private static bool IsOutdated(V1KvSnapshot newest, DestinationState target) => !target.HasWritten(newest) &&
-        !(target.MayReach(newest) && (IsExtraRun(newest) || newest.Status.AccessHash is null));
+    /// <summary>Whether a new snapshot is needed because the newest snapshot was written with other settings or
+    /// credentials.</summary>
+    private static bool IsOutdated(V1KvSnapshot newest, DestinationState target)
+    {
+        if (target.HasWritten(newest))
+            return false;
 
-    /// <summary>Records the run that is due, if any. The extra run after a restore comes first.</summary>
+        // Credentials may be renewed every few minutes. So between two regular runs only their first change gets a
+        // snapshot, and after later changes it is enough that the access test passes. That is also enough for a
+        // snapshot of an earlier operator, which has no hash of its settings.
+        bool isAccessTestEnough = IsExtraRun(newest) || newest.Status.AccessHash is null;
+        return !(isAccessTestEnough && target.MayReach(newest));
+    }
+
+    /// <summary>Records in the status the run that is due, if there is one. After a restore, an extra run comes before
+    /// any regular run.</summary>
     private static void Start(
         V1KvCluster cluster, CronSchedule cron, KvScheduleStatus status, bool mayStart, DateTimeOffset now)
     {
@@ -150,18 +193,22 @@ internal sealed partial record SchedulePlan(
         {
             DateTime ended = restore.EndedAt ?? now.UtcDateTime;
             status.RestoredAt = ended;
-            if (mayStart)
-                (status.LastRestoreRun, status.Current) = (number, $"{NameOf(cluster, Utc(ended))}-r{number}");
+            if (!mayStart)
+                return;
+            status.LastRestoreRun = number;
+            status.Current = RunNames.OfIrregularRun(cluster, Utc(ended), RunKind.AfterRestore, number);
         }
         else if (mayStart && DueAt(cluster.Spec.Snapshots!, cron, status, now) is { } due)
         {
-            (status.LastRun, status.Current) = (due.UtcDateTime, NameOf(cluster, due));
+            status.LastRun = due.UtcDateTime;
+            status.Current = RunNames.OfRegularRun(cluster, due);
         }
     }
 
-    /// <summary>The name of the current run's snapshot; null once it has finished. A missing snapshot has yet to be
-    /// created, and one with an outdated destination is recreated after its deletion. A manual snapshot that has
-    /// taken the name ends the run too, or the schedule would wait for it forever.</summary>
+    /// <summary>Returns the name of the current run's snapshot; null once that run is over. The run goes on while its
+    /// snapshot has yet to be created, and while the snapshot has an outdated destination, because it is then deleted
+    /// and created again. A manual snapshot that has taken the name also ends the run, because the schedule would
+    /// otherwise wait forever.</summary>
     private static string? CurrentOf(KvScheduleStatus before, ClusterSnapshots found, SnapshotDestination destination)
     {
         if (before.Current is not { } name || found.ForeignNames.Contains(name))
@@ -172,8 +219,8 @@ internal sealed partial record SchedulePlan(
         return SnapshotReport.IsOver(current) || current.DeletionTimestamp() is not null ? null : name;
     }
 
-    /// <summary>The latest scheduled time since the last run. If several runs were missed, only one is made up.
-    /// </summary>
+    /// <summary>Returns the latest time of the cron expression since the last run; null if no run is due. If several
+    /// runs were missed, only one is made up for.</summary>
     private static DateTimeOffset? DueAt(
         SnapshotScheduleSpec spec, CronSchedule cron, KvScheduleStatus status, DateTimeOffset now)
     {
@@ -182,14 +229,8 @@ internal sealed partial record SchedulePlan(
         return cron.LastWithin(Utc(status.LastRun ?? status.Since!.Value), now);
     }
 
-    private static string NameOf(V1KvCluster cluster, DateTimeOffset due)
-    {
-        byte[] hash = System.Security.Cryptography.SHA256.HashData(
-            System.Text.Encoding.UTF8.GetBytes(cluster.Uid()));
-        return $"{cluster.Name()}-{due.UtcDateTime:yyyyMMdd-HHmm}-{Convert.ToHexStringLower(hash.AsSpan(0, 2))}";
-    }
-
-    /// <summary>A snapshot becomes stale when the second scheduled run after it is due.</summary>
+    /// <summary>Returns when the newest snapshot becomes too old, which is when the second scheduled run after that
+    /// snapshot is due.</summary>
     private static DateTimeOffset? StaleAt(CronSchedule cron, DateTime newest) =>
         cron.Next(Utc(newest)) is { } first ? cron.Next(first) : null;
 
@@ -200,7 +241,4 @@ internal sealed partial record SchedulePlan(
     }
 
     private static DateTimeOffset Utc(DateTime time) => new(DateTime.SpecifyKind(time, DateTimeKind.Utc));
-
-    [GeneratedRegex(@"-[0-9]{8}-[0-9]{4}-[0-9a-f]{4}-[cr][0-9]+(-copy[0-9]*)?\z")]
-    private static partial Regex ExtraRunName();
 }

@@ -10,27 +10,32 @@ using Kv.Operator.Resources.ApiCalls;
 
 namespace Kv.Operator.Backups.Schedules;
 
-/// <summary>Creates scheduled KvSnapshots one at a time and deletes expired ones. A due run is saved in the status
-/// before its snapshot is created. The snapshot's name is derived from the due time, so it is created only once.
-/// </summary>
+/// <summary>Runs a cluster's snapshot schedule. It creates the scheduled KvSnapshots one at a time, and deletes the
+/// expired ones. A run that is due is saved in the status before its snapshot is created. The snapshot's name is
+/// derived from the time of the run, so a repeated reconcile creates no second snapshot.</summary>
 public sealed class ScheduleReconciler(
     IKubernetesClient client, ISnapshotEvents events, OperatorDefaults defaults, TimeProvider clock)
 {
-    /// <summary>Secrets are not watched, so this is how long a change to one can go unnoticed.</summary>
+    /// <summary>The longest time between two reconciles of a schedule that has a problem. The operator does not watch
+    /// Secrets, so this is how long a corrected Secret can go unnoticed.</summary>
     private static readonly TimeSpan RereadAfter = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(1);
+
+    private static readonly string[] OwnConditions =
+    [
+        SchedulePlan.ConditionType, ForeignBackups.ConditionType, SnapshotImport.ConditionType,
+        DestinationAccess.ConditionType, DestinationAccess.CopyConditionType, ScheduledCopies.ConditionType,
+    ];
 
     private readonly ForeignBackups _foreign = new(client, clock);
     private readonly DestinationAccess _access = new(client, clock);
     private readonly SnapshotImport _import = new(client, clock);
 
-    /// <summary>Whether this reconciler writes the condition.</summary>
-    public static bool Writes(V1Condition condition) =>
-        condition.Type is SchedulePlan.ConditionType or ForeignBackups.ConditionType or SnapshotImport.ConditionType
-            or DestinationAccess.ConditionType or DestinationAccess.CopyConditionType or ScheduledCopies.ConditionType;
+    /// <summary>Whether a condition of a KvCluster is one of those that this reconciler owns.</summary>
+    public static bool Writes(V1Condition condition) => OwnConditions.Contains(condition.Type);
 
-    /// <returns>The requeue delay; null for no requeue.</returns>
+    /// <returns>The delay before the next reconcile; null if the cluster needs no further reconcile.</returns>
     /// <exception cref="KubernetesException">The API server rejected a request; retry later.</exception>
     public async Task<TimeSpan?> ReconcileAsync(string @namespace, string name, CancellationToken cancellationToken)
     {
@@ -38,7 +43,8 @@ public sealed class ScheduleReconciler(
         if (cluster is null || cluster.DeletionTimestamp() is not null)
             return null;
 
-        // A status that a backup tool has restored describes the original, until the cluster's controller discards it.
+        // A status that a backup tool has restored describes the original cluster. The schedule waits until the
+        // cluster's controller has discarded that status.
         if (cluster.Status?.ObservedUid is { } writtenFor && writtenFor != cluster.Uid())
             return Soon;
         if (cluster.Spec.Snapshots is null)
@@ -47,49 +53,60 @@ public sealed class ScheduleReconciler(
             return null;
         }
 
-        var layout = new ClusterLayout(cluster, defaults);
-        var snapshots = ClusterSnapshots.Of(
-            layout, await client.ListAsync<V1KvSnapshot>(@namespace, cancellationToken: cancellationToken));
-        BackupKeys keys = await BackupKeys.ReadAsync(client, @namespace, layout.IdentitySecret, cancellationToken);
-        AccessTest[] tests = await _access.CheckAsync(layout, snapshots, cancellationToken);
+        return await AdvanceAsync(new ClusterLayout(cluster, defaults), cancellationToken);
+    }
+
+    private async Task<TimeSpan?> AdvanceAsync(ClusterLayout layout, CancellationToken token)
+    {
+        // 1. Read the snapshots and the keys, and test the access to the destinations.
+        V1KvCluster cluster = layout.Cluster;
+        IList<V1KvSnapshot> inNamespace =
+            await client.ListAsync<V1KvSnapshot>(layout.Namespace, cancellationToken: token);
+        var snapshots = ClusterSnapshots.Of(layout, inNamespace);
+        BackupKeys keys = await BackupKeys.ReadAsync(client, layout.Namespace, layout.IdentitySecret, token);
+        AccessTest[] tests = await _access.CheckAsync(layout, snapshots, token);
         DestinationState target = tests[0].Target;
+        DestinationState? copyTarget = tests.ElementAtOrDefault(1)?.Target;
+
+        // 2. Plan the snapshots and their copies, and advance the Jobs that look into the destination.
         var plan = SchedulePlan.Make(cluster, snapshots, target, keys, clock.GetUtcNow());
         DestinationAccess.Record(plan.Status, tests);
-        DestinationCheck check = await _foreign.CheckAsync(layout, target, plan.Status, cancellationToken);
-        FolderStep[] steps =
-        [
-            .. tests.Select(test => test.Step),
-            await _import.AdvanceAsync(layout, target, plan.Status, cancellationToken),
-        ];
-        var copies =
-            ScheduledCopies.Plan(layout, snapshots, target, tests.ElementAtOrDefault(1)?.Target, clock.GetUtcNow());
-        await WriteAsync(
-            cluster,
-            plan.Status,
-            [plan.Condition, check.Condition, copies.Condition, .. steps.Select(step => step.Condition)],
-            cancellationToken);
-        if (check.Condition is { Status: "True" } found && ForeignBackups.ConditionOf(cluster)?.Status != "True")
-            events.Publish(cluster, isWarning: true, ForeignBackups.ConditionType, found.Message ?? "");
-        foreach (V1Job job in steps.Select(step => step.Finished).Append(check.Finished).OfType<V1Job>())
-            await client.DeleteAsync(job, "Background", cancellationToken);
+        DestinationCheck search = await _foreign.CheckAsync(layout, target, plan.Status, token);
+        FolderStep import = await _import.AdvanceAsync(layout, target, plan.Status, token);
+        FolderStep[] steps = [.. tests.Select(test => test.Step), import];
+        var copies = ScheduledCopies.Plan(layout, snapshots, target, copyTarget, clock.GetUtcNow());
 
-        bool isToBeMade = plan.Status.Current is { } current && snapshots.Scheduled.All(each => each.Name() != current);
-        if (isToBeMade)
-            await MakeAsync(cluster, plan.Status, cancellationToken);
+        // 3. Save the plan and the Jobs' results. Only then may the finished Jobs be deleted.
+        V1Condition?[] conditions =
+            [plan.Condition, search.Condition, copies.Condition, .. steps.Select(step => step.Condition)];
+        await WriteAsync(cluster, plan.Status, conditions, token);
+        if (search.Result == ForeignSearch.Found && StoredForeignBackups.Read(cluster).Result != ForeignSearch.Found)
+            events.Publish(cluster, isWarning: true, ForeignBackups.ConditionType, search.Condition?.Message ?? "");
+        foreach (V1Job job in steps.Select(step => step.Finished).Append(search.Finished).OfType<V1Job>())
+            await client.DeleteAsync(job, "Background", token);
+
+        // 4. Create the snapshots that are due.
+        bool startsRun = plan.Status.Current is { } current && snapshots.Scheduled.All(each => each.Name() != current);
+        if (startsRun)
+            await MakeAsync(cluster, plan.Status, token);
         if (copies.Missing is { } copy)
-            await CreateAsync(cluster, copy, cancellationToken);
-        if (cluster.Spec.Paused != true) // A person may be looking for the backup to restore.
-            await DeleteUnwantedAsync(layout, plan, copies, snapshots.LastReadable(keys), cancellationToken);
+            await CreateAsync(cluster, copy, token);
 
-        bool mustCheckAgain = isToBeMade && check.Condition?.Status == "Unknown";
-        return steps.Select(step => step.Recheck)
-            .Append(check.Recheck ?? (mustCheckAgain ? Soon : PauseAfter(plan, copies, cluster))).Min();
+        // 5. Delete the unwanted snapshots, but not while the cluster is paused, because a person may then be looking
+        // for the backup to restore.
+        if (cluster.Spec.Paused != true)
+            await DeleteUnwantedAsync(layout, plan, copies, snapshots.LastReadable(keys), token);
+
+        // A new run waits for a search that has no result, so that search must be started or read again soon.
+        bool runAwaitsSearch = startsRun && search.Result is ForeignSearch.Running or ForeignSearch.Failed;
+        TimeSpan delay = search.Recheck ?? (runAwaitsSearch ? Soon : PauseAfter(plan, copies, cluster));
+        return steps.Select(step => step.Recheck).Append(delay).Min();
     }
 
     private TimeSpan PauseAfter(SchedulePlan plan, ScheduledCopies copies, V1KvCluster cluster)
     {
         DateTimeOffset now = clock.GetUtcNow();
-        bool isWell = plan.Condition.Status == "True" && copies.Condition is null or { Status: "True" };
+        bool isWell = plan.Backup.IsTrue && copies.IsUpToDate;
         DateTimeOffset next = isWell ? defaults.Pace.NextRead(cluster.Uid(), now, RereadAfter) : now + RereadAfter;
         if (plan.Due is { } due && due < next)
             next = due;
@@ -110,7 +127,8 @@ public sealed class ScheduleReconciler(
             await DeleteAsync(cluster, misplaced, "SnapshotReplaced", text, cancellationToken);
         }
 
-        // A restored snapshot expires only once its file can be deleted with it.
+        // An expired snapshot is kept if the operator may not delete its file, which can be the case for a restored
+        // snapshot. It is also kept while a copy reads from it, and while it is the last snapshot before a hibernation.
         V1KvSnapshot[] due =
         [
             .. plan.Expired.Concat(copies.Expired).Except(spared)
@@ -118,16 +136,16 @@ public sealed class ScheduleReconciler(
                 .Where(each => !copies.Originals.Contains(each.Name()))
                 .Where(each => each.Name() != cluster.Status?.Hibernation?.Snapshot),
         ];
-        foreach (V1KvSnapshot expired in await UnreadAsync(cluster, due, cancellationToken))
+        foreach (V1KvSnapshot expired in await WithoutThoseInUseAsync(cluster, due, cancellationToken))
         {
             string text = $"Deleting the snapshot {expired.Name()} according to the retention policy.";
             await DeleteAsync(cluster, expired, "SnapshotExpired", text, cancellationToken);
         }
     }
 
-    /// <summary>Filters out snapshots in use by a restore. Checks all clusters in the namespace, because any of them
-    /// may restore from one.</summary>
-    private async Task<IReadOnlyList<V1KvSnapshot>> UnreadAsync(
+    /// <summary>Returns those of the snapshots that no restore is using. All clusters of the namespace are checked,
+    /// because any of them may be restoring from one of the snapshots.</summary>
+    private async Task<IReadOnlyList<V1KvSnapshot>> WithoutThoseInUseAsync(
         V1KvCluster cluster, V1KvSnapshot[] snapshots, CancellationToken cancellationToken)
     {
         if (snapshots.Length == 0)
@@ -191,7 +209,7 @@ public sealed class ScheduleReconciler(
         }
         catch (KubernetesException exception) when (exception.IsAlreadyExists)
         {
-            // An earlier reconcile created it.
+            // An earlier reconcile has already created this snapshot.
         }
     }
 

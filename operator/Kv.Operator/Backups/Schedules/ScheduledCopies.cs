@@ -9,11 +9,14 @@ using Kv.Operator.Clusters.Status;
 
 namespace Kv.Operator.Backups.Schedules;
 
-/// <summary>The next steps for spec.snapshots.copyTo. A copy is a KvSnapshot of its own, so a broken second destination
-/// delays no snapshot, and losing one destination leaves the other complete.</summary>
-/// <param name="Condition">The CopyReady condition; null without a second destination or a snapshot.</param>
-/// <param name="Missing">The copy of the newest snapshot, if it has yet to be created or repeated.</param>
-/// <param name="Originals">The names of the snapshots that unfinished copies still read from.</param>
+/// <summary>The next steps for copying scheduled snapshots to spec.snapshots.copyTo. A copy is a KvSnapshot of its own,
+/// so a broken second destination delays no snapshot, and the loss of one destination leaves the other complete.
+/// </summary>
+/// <param name="Condition">The condition CopyReady; null if there is no second destination or no snapshot to copy.
+/// </param>
+/// <param name="Missing">The copy of the newest snapshot if that copy has to be created or repeated now; otherwise
+/// null.</param>
+/// <param name="Originals">The names of the snapshots from which unfinished copies still read.</param>
 internal sealed record ScheduledCopies(
     V1Condition? Condition,
     V1KvSnapshot? Missing,
@@ -22,6 +25,9 @@ internal sealed record ScheduledCopies(
     IReadOnlySet<string?> Originals)
 {
     public const string ConditionType = DestinationConditions.CopyReady;
+
+    /// <summary>Whether the newest snapshot has a verified copy, or needs no copy.</summary>
+    public bool IsUpToDate { get; private init; } = true;
 
     public static ScheduledCopies Plan(
         ClusterLayout layout,
@@ -39,10 +45,12 @@ internal sealed record ScheduledCopies(
         if (target is null || newest is null)
             return plan;
 
-        V1KvSnapshot? copy = copies.Where(each => each.Spec.CopyOf == newest.Name()).MaxBy(NumberOf);
+        V1KvSnapshot? copy = copies.Where(each => each.Spec.CopyOf == newest.Name()).MaxBy(RunNames.CopyNumberOf);
         bool isDue = unfinished.Length == 0 && (copy is null || MustRepeat(copy, target, now));
+        int nextNumber = copy is null ? 1 : RunNames.CopyNumberOf(copy) + 1;
 
-        // A copy that cannot start from an earlier destination would block the later ones.
+        // A pending copy of an older snapshot from an earlier destination is deleted. Such a copy may never be able to
+        // start, and it would block the later copies.
         bool IsOvertaken(V1KvSnapshot each) => each.Status?.StartedAt is null && each.Spec.CopyOf != newest.Name() &&
             snapshots.Any(original => original.Name() == each.Spec.CopyOf && !source.Matches(original));
         Assessment assessment = copy?.Status switch
@@ -58,15 +66,17 @@ internal sealed record ScheduledCopies(
         return plan with
         {
             Condition = StatusWriter.Condition(layout.Cluster, ConditionType, assessment, now.UtcDateTime),
-            Missing = isDue ? Build(layout, newest, target.Destination, copy is null ? 1 : NumberOf(copy) + 1) : null,
+            IsUpToDate = assessment.IsTrue,
+            Missing = isDue ? Build(layout, newest, target.Destination, nextNumber) : null,
             Misplaced = [.. unfinished.Where(each => each.DeletionTimestamp() is null &&
                 (SnapshotReport.HasOutdatedDestination(each, target.Destination) || IsOvertaken(each)))],
             Expired = Retention.Expired(copies, layout.Spec.Snapshots!.Retention, now),
         };
     }
 
-    /// <summary>A copy has the file extension of its original. If the original is in a subfolder named after the
-    /// cluster ID, so is the copy.</summary>
+    /// <summary>Returns the location to which a copy is written. The copy has the file extension of its original. If
+    /// the original is in a subfolder that is named after the cluster's ID, the copy goes to such a subfolder too.
+    /// </summary>
     public static string LocationOf(V1KvSnapshot copy, V1KvSnapshot original)
     {
         var source = SnapshotStorage.Of(original);
@@ -76,21 +86,22 @@ internal sealed record ScheduledCopies(
         return SnapshotStorage.LocationIn(copy, $"{(isSeparate ? subfolder : "")}{copy.Name()}{source.Ending}");
     }
 
-    private static bool MustRepeat(V1KvSnapshot copy, DestinationState target, DateTimeOffset now) =>
-        copy.Status.Phase == SnapshotReport.Done
-            ? !target.HasWritten(copy) && !target.MayReach(copy)
-            : (copy.Status.AccessHash is not null && !target.HasWritten(copy)) ||
-                target.RetryTimeOf(copy, NumberOf(copy) - 1) <= now.UtcDateTime;
+    /// <summary>Whether a finished copy must be made again. A successful copy is repeated if it cannot be read with the
+    /// present settings. A failed copy is repeated when the settings have changed, or when its retry is due.</summary>
+    private static bool MustRepeat(V1KvSnapshot copy, DestinationState target, DateTimeOffset now)
+    {
+        if (copy.Status.Phase == SnapshotReport.Done)
+            return !target.HasWritten(copy) && !target.MayReach(copy);
 
-    /// <summary>The copies of one snapshot are named with -copy, -copy2 and so on.</summary>
-    private static int NumberOf(V1KvSnapshot copy) =>
-        ushort.TryParse(copy.Name().Split("-copy")[^1], out ushort number) ? number : 1;
+        bool haveSettingsChanged = copy.Status.AccessHash is not null && !target.HasWritten(copy);
+        return haveSettingsChanged || target.RetryTimeOf(copy, RunNames.CopyNumberOf(copy) - 1) <= now.UtcDateTime;
+    }
 
     private static V1KvSnapshot Build(ClusterLayout layout, V1KvSnapshot of, SnapshotDestination to, int nth) => new()
     {
         Metadata = new V1ObjectMeta
         {
-            Name = nth == 1 ? $"{of.Name()}-copy" : $"{of.Name()}-copy{nth}",
+            Name = RunNames.OfCopy(of, nth),
             NamespaceProperty = layout.Namespace,
             Labels = new Dictionary<string, string>
             {

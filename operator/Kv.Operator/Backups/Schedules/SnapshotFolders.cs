@@ -20,7 +20,7 @@ internal sealed class SnapshotFolders(IKubernetesClient client)
             return null;
         string id = layout.Cluster.Status.ClusterId!;
         string separate = SnapshotStorage.SeparateLocationOf(snapshot, id);
-        if (ForeignBackups.ConditionOf(layout.Cluster)?.Status == "True")
+        if (StoredForeignBackups.Read(layout.Cluster).Result == ForeignSearch.Found)
             return separate;
 
         // Earlier snapshots show that the subfolder was chosen, even if the cluster's status has been lost since.
@@ -35,8 +35,9 @@ internal sealed class SnapshotFolders(IKubernetesClient client)
         return ForeignBackups.IsUnknown(layout) && !usesUsualFolder ? separate : null;
     }
 
-    /// <summary>A snapshot that has failed does not count. Wrong credentials fail both the search and the first
-    /// snapshot, and the cluster should use the usual folder once they are corrected.</summary>
+    /// <summary>Whether a snapshot has been written to the subfolder of this cluster ID. A snapshot that has failed
+    /// does not count, because wrong credentials fail both the search and the first snapshot, and the cluster should
+    /// use the usual folder once the credentials are corrected.</summary>
     private static bool HasUsedSubfolder(V1KvSnapshot snapshot, string clusterId) =>
         snapshot.Status is { Phase: not SnapshotReport.Failed } status &&
         status.Location == SnapshotStorage.SeparateLocationOf(snapshot, clusterId);

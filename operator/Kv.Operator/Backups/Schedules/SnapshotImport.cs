@@ -15,44 +15,52 @@ using Kv.Operator.Resources.Pods;
 
 namespace Kv.Operator.Backups.Schedules;
 
-/// <summary>Rebuilds KvSnapshots from the catalog in the schedule's destination. A Job's result is small, so each Job
-/// lists one page. The objects get a <see cref="SnapshotRecord"/>, as if a backup tool had restored them.</summary>
+/// <summary>Creates KvSnapshots for the files that already exist in the schedule's destination. A Job lists the files.
+/// The result of a Job must be small, so each Job lists one page. Each KvSnapshot gets its status in an annotation
+/// (<see cref="SnapshotRecord"/>), as if a backup tool had restored the object.</summary>
 internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider clock)
 {
-    public const string ConditionType = "SnapshotsImported";
+    public const string ConditionType = StoredImport.ConditionType;
 
     private const string PathPattern =
         @"\A(?:(?<id>[0-9a-f]{1,16})/)?(?<name>[-a-z0-9.]{1,253}?)" + SnapshotStorage.AnyEnding + @"\z";
 
     private readonly FolderJobs _jobs = new(client, clock);
 
-    /// <param name="status">Updated with the progress of the import.</param>
+    /// <summary>Starts the Job that lists the next page, or creates the KvSnapshots for a page that has been listed.
+    /// </summary>
+    /// <param name="status">The status to save. This method sets the progress of the import in it.</param>
     public async Task<FolderStep> AdvanceAsync(
         ClusterLayout layout, DestinationState target, KvScheduleStatus status, CancellationToken cancellationToken)
     {
         SnapshotDestination destination = target.Destination;
         string place = FolderJobs.PlaceOf(destination);
-        V1Condition? known = StatusWriter.ConditionOf(layout.Cluster, ConditionType);
-        bool hasBegun = FolderJobs.IsAbout(known, layout.Cluster.Status?.Snapshots?.ImportedFrom, destination);
-        (status.ImportedFrom, status.ImportedUpTo) = (null, null);
+        var stored = StoredImport.Read(layout.Cluster, destination);
+        status.ImportedFrom = null;
+        status.ImportedUpTo = null;
         if (layout.Spec.Snapshots!.ImportExisting != true || layout.Cluster.Status?.ClusterId is null)
             return new FolderStep(null);
         status.ImportedFrom = target.Place;
-        if (hasBegun && known!.Status == "True")
-            return new FolderStep(known);
+        if (stored.IsComplete)
+            return new FolderStep(stored.Condition);
 
         FolderStep Report(string value, string reason, string text) => new(StatusWriter.Condition(
             layout.Cluster, ConditionType, new Assessment(value, reason, place + text), clock.GetUtcNow().UtcDateTime));
 
-        string? after = status.ImportedUpTo = hasBegun ? layout.Cluster.Status.Snapshots?.ImportedUpTo : null;
+        string? after = stored.HasBegun ? layout.Cluster.Status.Snapshots?.ImportedUpTo : null;
+        status.ImportedUpTo = after;
 
-        // Kubernetes would expand $(NAME) in an argument, and the path comes from the bucket.
+        // Each dollar sign in the path is doubled, because Kubernetes expands $(NAME) in a container's arguments, and
+        // the path comes from the bucket and so cannot be trusted.
         string[] command =
             after is null ? ["list"] : ["list", $"--after={after.Replace("$", "$$", StringComparison.Ordinal)}"];
         string id = ShortHash.Of(target.AccessHash + after);
         FolderOutcome outcome = await _jobs.RunAsync(layout, destination, id, command, cancellationToken);
-        if (outcome.Failure is var (_, why, cause))
-            return Report("False", why, $"could not be listed: {cause}") with { Recheck = outcome.Recheck };
+        if (outcome.Failure is { } failure)
+        {
+            FolderStep failed = Report("False", failure.Reason, $"could not be listed: {failure.Message}");
+            return failed with { Recheck = outcome.Recheck };
+        }
         FolderStep running = Report("False", "Importing", "is being listed.") with { Recheck = outcome.Recheck };
         if (JobResult.Parse<Page>(outcome.Output) is not { Entries: { } entries } page)
             return running;
@@ -66,7 +74,8 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
         return step with { Finished = outcome.Job };
     }
 
-    /// <summary>Returns null for a file that no KvSnapshot can have written.</summary>
+    /// <summary>Builds the KvSnapshot for a listed file. Returns null if the file is not a complete snapshot, or if no
+    /// KvSnapshot can have written it.</summary>
     private static V1KvSnapshot? Build(ClusterLayout layout, Entry entry)
     {
         Match path = Regex.Match(entry.Path, PathPattern);
@@ -98,12 +107,11 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
         snapshot.SetAnnotation(SnapshotNames.Record, SnapshotRecord.UpdateOf(snapshot)!);
         snapshot.SetLabel(Names.ManagedBy, Names.FieldManager);
 
-        // An object with an invalid record would take a new snapshot.
+        // The file is skipped if its annotation would not be accepted, because a KvSnapshot without a valid annotation
+        // would take a new snapshot instead of adopting the file.
         if (SnapshotRecord.Read(snapshot) is null)
             return null;
-        bool wasScheduled = Regex.IsMatch(
-            name, $@"\A{layout.Name}-[0-9]{{8}}-[0-9]{{4}}-[0-9a-f]{{4}}(-[acr][0-9]+)?(-copy[0-9]*)?\z");
-        if (wasScheduled && entry.Owner is not null && IsInherited(layout, snapshot))
+        if (RunNames.IsOfSchedule(name, layout.Name) && entry.Owner is not null && IsInherited(layout, snapshot))
         {
             snapshot.SetLabel(SnapshotNames.ScheduleLabel, layout.Name);
             snapshot.SetAnnotation(Names.ClusterUid, layout.Uid);
@@ -115,9 +123,9 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
         return snapshot;
     }
 
-    /// <summary>Whether this cluster took the snapshot, or was restored from the same folder or cluster ID. Only such
-    /// snapshots fall under its retention: a cluster that started empty or from other data must never delete the only
-    /// backups of a lost cluster.</summary>
+    /// <summary>Whether this cluster has taken a snapshot, or was restored from the snapshot's folder or cluster ID.
+    /// Only such snapshots fall under the cluster's retention, because a cluster that has started empty or from other
+    /// data must never delete the only backups of a lost cluster.</summary>
     private static bool IsInherited(ClusterLayout layout, V1KvSnapshot snapshot)
     {
         var site = SnapshotStorage.Of(snapshot);
@@ -146,7 +154,7 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
         }
         catch (KubernetesException exception) when (exception.IsAlreadyExists)
         {
-            // An existing object is never changed.
+            // A KvSnapshot of this name already exists, and an import never changes an existing object.
         }
     }
 

@@ -6,6 +6,7 @@ using Kv.Operator.Backups.Destinations;
 using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Status;
 using Kv.Operator.Resources.Jobs;
 
 namespace Kv.Operator.Backups.Snapshots;
@@ -48,8 +49,7 @@ internal sealed class SnapshotAdoption(
             return false;
 
         DateTime? createdAt = snapshot.CreationTimestamp();
-        DateTime? availableSince = cluster.Status?.Conditions?
-            .FirstOrDefault(each => each is { Type: "Available", Status: "True" })?.LastTransitionTime;
+        DateTime? availableSince = StoredAvailability.SinceOf(cluster);
         return createdAt < cluster.CreationTimestamp() + RestoreTime && createdAt < availableSince;
     }
 

@@ -48,9 +48,6 @@ internal static class StatusWriter
         }
     }
 
-    public static V1Condition? ConditionOf(V1KvCluster cluster, string type) =>
-        StoredConditions.Find(cluster.Status, type);
-
     public static V1Condition Condition(V1KvCluster cluster, string type, Assessment assessment, DateTime now) =>
         Condition(cluster.Status?.Conditions, type, assessment, now, generation: null);
 

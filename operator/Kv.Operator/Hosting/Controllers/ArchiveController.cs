@@ -3,7 +3,6 @@ using Kv.Kubernetes;
 using Kv.Kubernetes.Reconciliation;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Archives;
-using Kv.Operator.Clusters.Status;
 
 namespace Kv.Operator.Hosting.Controllers;
 
@@ -16,8 +15,7 @@ public sealed class ArchiveController(ArchiveReconciler reconciler) : ClusterPar
     public static IEnumerable<ObjectKey> ClusterOf(V1Pod pod) =>
         pod.GetLabel(ArchiverPod.Label) is { } cluster ? [new ObjectKey(pod.Namespace(), cluster)] : [];
 
-    public static bool IsFailing(V1KvCluster cluster) =>
-        StatusWriter.ConditionOf(cluster, ArchiveReconciler.ConditionType)?.Status == "False";
+    public static bool IsFailing(V1KvCluster cluster) => StoredArchive.Read(cluster).Problem is not null;
 
     public override Task<ReconciliationResult<V1KvCluster>> DeletedAsync(
         V1KvCluster entity, CancellationToken cancellationToken)

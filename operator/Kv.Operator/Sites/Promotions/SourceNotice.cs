@@ -55,9 +55,9 @@ internal static class SourceNotice
         Build(layout, name, [$"--cluster-id={sourceId}", "--dry-run"]);
 
     /// <summary>Turns the outcome of the notice's Job into the assessment for the condition SourceNotified.</summary>
-    /// <param name="before">The present condition SourceNotified, if any. A failure that it reports stays visible while
-    /// the next attempt runs.</param>
-    public static Assessment Assess(FolderOutcome outcome, string? sourceId, V1Condition? before)
+    /// <param name="before">The earlier attempts, if any. Their last failure stays visible while the next attempt runs.
+    /// </param>
+    public static Assessment Assess(FolderOutcome outcome, string? sourceId, StoredNoticeAttempts? before)
     {
         string marked = $"The archive of {sourceId} says that it was replaced.";
         return outcome switch
@@ -67,7 +67,7 @@ internal static class SourceNotice
             { Output: { } output } when Stops(output) => Assessment.True("Marked", marked),
             { Output: not null } =>
                 Assessment.True("Marked", $"{marked} This mark only warns, so hibernate the source."),
-            _ when before?.Status == "False" => Assessment.False(before.Reason, before.Message),
+            _ when before?.Failure is { } lastFailure => lastFailure,
             _ => Assessment.Unknown("Marking", "A Job marks the source's archive."),
         };
     }
@@ -76,11 +76,11 @@ internal static class SourceNotice
     /// Retries are quick, because the source may come back together with its bucket, and takes writes until it sees the
     /// notice. After three days of failures, a failed Job is instead left to expire, which takes five
     /// minutes.</summary>
-    public static bool IsRetryDue(FolderOutcome outcome, V1Condition? before, DateTime now)
+    public static bool IsRetryDue(FolderOutcome outcome, StoredNoticeAttempts? before, DateTime now)
     {
         DateTime? created = outcome.Job?.CreationTimestamp();
         return outcome.Failure is not null && now - created >= BetweenAttempts &&
-            now - before?.LastTransitionTime < QuickRetriesFor;
+            now - before?.Since < QuickRetriesFor;
     }
 
     /// <summary>Whether the Job's output says that the notice makes the source stop. False means that the source only

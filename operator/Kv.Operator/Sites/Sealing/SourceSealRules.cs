@@ -1,8 +1,6 @@
-using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Archives;
 using Kv.Operator.Clusters.Planning.Context;
-using Kv.Operator.Clusters.Status;
 using Kv.Operator.Resources;
 using Kv.Operator.Sites.Planning;
 
@@ -127,7 +125,9 @@ internal static class SourceSealRules
 
         if (!view.Quorum.Holds || view.Observed.Alarms.Count > 0)
             return "The cluster has an alarm, or no quorum.";
-        V1Condition? archive = StatusWriter.ConditionOf(cluster, ArchiveReconciler.ConditionType);
-        return archive?.Status == "True" ? null : $"The archive is not ready. {archive?.Message}".TrimEnd();
+        var archive = StoredArchive.Read(cluster);
+        if (archive.Health == ArchiveHealth.Ready)
+            return null;
+        return $"The archive is not ready. {archive.Message}".TrimEnd();
     }
 }

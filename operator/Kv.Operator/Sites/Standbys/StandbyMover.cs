@@ -9,7 +9,6 @@ using Kv.Operator.Clusters.Observing.Nodes;
 using Kv.Operator.Clusters.Observing.Readers;
 using Kv.Operator.Clusters.Planning.Context;
 using Kv.Operator.Clusters.Planning.Rules;
-using Kv.Operator.Clusters.Status;
 using Kv.Operator.Clusters.Volumes;
 using Kv.Operator.Resources.ApiCalls;
 using Kv.Operator.Resources.ToolPods;
@@ -37,9 +36,8 @@ internal sealed class StandbyMover(IKubernetesClient client, ISnapshotEvents eve
         ObservedVolume[] earlier = volumes[1..];
 
         DateTimeOffset nodeTimeoutAgo = view.Now - view.Desired.Times.NodeTimeout;
-        V1Condition? following = StatusWriter.ConditionOf(layout.Cluster, PromotionSteps.Following);
-        bool isLongSilent = standby is null && following?.Status == "False" &&
-            following.LastTransitionTime <= nodeTimeoutAgo.UtcDateTime;
+        DateTime? notFollowingSince = StoredStandby.Read(layout.Cluster).NotFollowingSince;
+        bool isLongSilent = standby is null && notFollowingSince <= nodeTimeoutAgo.UtcDateTime;
         DateTimeOffset? downSince = isLongSilent ? await DownSinceAsync(layout, present, token) : null;
 
         ObservedVolume? previous = earlier.FirstOrDefault();

@@ -1,0 +1,47 @@
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Clusters.Status;
+
+namespace Kv.Operator.Backups.Destinations;
+
+/// <summary>The result of the last access test of a schedule's destination. The conditions DestinationReady and
+/// CopyDestinationReady are the only place where the status stores those results, and this type translates the
+/// conditions.</summary>
+/// <param name="Condition">The stored condition, which is only written back while there is no new result.</param>
+internal sealed record StoredAccess(AccessResult Result, V1Condition Condition)
+{
+    public const string RunningReason = "Checking";
+
+    /// <param name="type">The type of the condition that reports the test.</param>
+    /// <returns>Null if the destination has never been tested.</returns>
+    public static StoredAccess? Read(V1KvCluster cluster, string type) =>
+        StoredConditions.Find(cluster.Status, type) is { } condition ? Of(condition) : null;
+
+    public static StoredAccess Of(V1Condition condition)
+    {
+        AccessOutcome outcome = condition switch
+        {
+            { Status: "True" } => AccessOutcome.Passed,
+            { Status: "False" } => AccessOutcome.Failed,
+            { Reason: RunningReason } => AccessOutcome.Running,
+            _ => AccessOutcome.NotTested,
+        };
+        var result = new AccessResult(outcome, condition.LastTransitionTime, condition.Message ?? "");
+        return new StoredAccess(result, condition);
+    }
+
+    /// <summary>Whether the schedule's destination is known not to work: its access test has failed, and it has no
+    /// recent backup either. A failed access test alone is not enough, because the test also fails for credentials that
+    /// lack only the right to delete.</summary>
+    public static bool IsDestinationFailing(V1KvCluster cluster) =>
+        IsFailing(cluster, DestinationConditions.DestinationReady, DestinationConditions.BackupReady);
+
+    /// <summary>Whether the destination of the schedule's copies is known not to work: its access test has failed, and
+    /// the newest snapshot has no copy there either.</summary>
+    public static bool IsCopyDestinationFailing(V1KvCluster cluster) =>
+        IsFailing(cluster, DestinationConditions.CopyDestinationReady, DestinationConditions.CopyReady);
+
+    private static bool IsFailing(V1KvCluster cluster, string accessType, string backupType) =>
+        Read(cluster, accessType)?.Result.Outcome == AccessOutcome.Failed &&
+        StoredConditions.Find(cluster.Status, backupType)?.Status != "True";
+}

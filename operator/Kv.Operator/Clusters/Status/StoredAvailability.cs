@@ -1,0 +1,16 @@
+using k8s.Models;
+using Kv.Operator.Api;
+
+namespace Kv.Operator.Clusters.Status;
+
+/// <summary>Translates the condition Available, which is the only place where the status stores since when a cluster
+/// serves.</summary>
+internal static class StoredAvailability
+{
+    /// <summary>Returns the time since which the cluster has had a quorum; null if it has none.</summary>
+    public static DateTime? SinceOf(V1KvCluster cluster)
+    {
+        V1Condition? condition = StoredConditions.Find(cluster.Status, "Available");
+        return condition?.Status == "True" ? condition.LastTransitionTime : null;
+    }
+}

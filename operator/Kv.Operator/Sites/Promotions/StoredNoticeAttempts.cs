@@ -1,0 +1,26 @@
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Status;
+
+namespace Kv.Operator.Sites.Promotions;
+
+/// <summary>The earlier attempts of a promoted cluster to write the notice into its source's archive. The condition
+/// SourceNotified is the only place where the status stores those attempts, and this type translates the condition.
+/// </summary>
+/// <param name="Failure">The problem of the last attempt; null if no attempt has failed.</param>
+/// <param name="Since">When the attempts began to fail, or when the first attempt began if none has failed.</param>
+internal sealed record StoredNoticeAttempts(Assessment? Failure, DateTime? Since)
+{
+    public const string ConditionType = "SourceNotified";
+
+    /// <returns>Null if no attempt has been made.</returns>
+    public static StoredNoticeAttempts? Read(V1KvCluster cluster)
+    {
+        V1Condition? condition = StoredConditions.Find(cluster.Status, ConditionType);
+        if (condition is null)
+            return null;
+        Assessment? failure = condition.Status == "False" ? StoredConditions.ToAssessment(condition) : null;
+        return new StoredNoticeAttempts(failure, condition.LastTransitionTime);
+    }
+}
