@@ -104,7 +104,8 @@ public sealed class OnlineDefragmentationTests : IDisposable
     }
 
     private Task ShrinkAsync(CancellationToken cancellation = default) =>
-        _maintenance.ShrinkAsync(DateTime.MaxValue, cancellation).WaitAsync(Eventually.Deadline);
+        _maintenance.ShrinkAsync(DateTime.MaxValue, cancellation)
+            .WaitAsync(Eventually.Deadline, CancellationToken.None);
 
     private async Task AssertNothingIsLeftToFreeAsync()
     {
