@@ -71,5 +71,10 @@ internal sealed class HeapReserve(IHeap heap)
         }
     }
 
-    private long TrimAbove() => Math.Max(heap.LimitBytes, _afterTrim + (heap.LimitBytes / GrowthPart));
+    // The store's list of rows counts against the reserve, so a large list makes the trims begin below the limit.
+    private long TrimAbove()
+    {
+        long allowed = Math.Min(heap.LimitBytes, EndOf(heap.LimitBytes) - heap.OutsideBytes);
+        return Math.Max(allowed, _afterTrim + (heap.LimitBytes / GrowthPart));
+    }
 }

@@ -16,6 +16,10 @@ internal interface IHeap
     /// </summary>
     long CommittedBytesMax { get; }
 
+    /// <summary>The memory that the store's list of rows takes beside the heap. The heap's limit does not cover it, but
+    /// the container's limit does.</summary>
+    long OutsideBytes { get; }
+
     /// <summary>The total size of all allocations since the process started.</summary>
     long AllocatedBytes { get; }
 

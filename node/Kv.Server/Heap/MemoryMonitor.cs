@@ -90,7 +90,7 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
     {
         bool isUrgent = !budget.IsMemoryFull && heap.UsedBytes > heap.LimitBytes * UrgentShare;
         TimeSpan due = isUrgent ? _nextUrgentCollection : _nextCollection;
-        if (Now >= due && (budget.IsMemoryFull || heap.UsedBytes > heap.LimitBytes * CollectShare))
+        if (Now >= due && (budget.IsMemoryFull || MayBeFull()))
             Measure();
         ResizeBudget();
         UpdateFullness();
@@ -129,6 +129,14 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
 
             return heap.UsedBytes <= usedMax;
         }
+    }
+
+    // A long history takes up to a third as much memory outside the heap as inside it. Such a member is measured before
+    // its heap reaches the usual share, because the container has no room for it to grow that far.
+    private bool MayBeFull()
+    {
+        long used = heap.UsedBytes;
+        return used > heap.LimitBytes * CollectShare || used + heap.OutsideBytes > heap.LimitBytes;
     }
 
     private void Measure()

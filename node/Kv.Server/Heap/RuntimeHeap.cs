@@ -1,5 +1,6 @@
 using System.Runtime;
 using Kv.Primitives;
+using Kv.Store;
 
 namespace Kv.Server.Heap;
 
@@ -20,6 +21,8 @@ internal sealed class RuntimeHeap : IHeap
             return last.TotalCommittedBytes + Math.Max(0, UsedBytes - (last.HeapSizeBytes - last.FragmentedBytes));
         }
     }
+
+    public long OutsideBytes => RowMemory.Bytes;
 
     public long AllocatedBytes => GC.GetTotalAllocatedBytes();
 

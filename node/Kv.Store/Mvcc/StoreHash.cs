@@ -46,8 +46,8 @@ internal sealed class StoreHash
         Revision.TryDecode(value, out Revision finished, out _) &&
         finished.Main == point.Compacted;
 
-    // Returns the rows up to the compaction revision that are not hashed, in revision order. They include all
-    // tombstones, because older etcd versions do not keep the one at that revision.
+    // Returns the rows up to the compaction revision that are not hashed, in revision order, for one enumeration.
+    // They include all tombstones, because older etcd versions do not keep the one at that revision.
     private static IEnumerable<RowSummary> FindHidden(KeySpace space, ReadPoint point, long revision)
     {
         if (point.Compacted < 0)
@@ -72,7 +72,7 @@ internal sealed class StoreHash
         }
 
         scan.Dispose();
-        return knowsAll ? found.Sorted() : OldRowsExcept(point, found.Sorted());
+        return knowsAll ? found.TakeSorted() : OldRowsExcept(point, found.TakeSorted());
     }
 
     private static void CollectShown(in ReadPoint point, ReadOnlySpan<KeySlot> slots, long shownAt, RowSorter shown)

@@ -7,8 +7,7 @@ namespace Kv.Store;
 /// <summary>One or more packed rows, together with their joined CRC. Immutable.
 /// <para>The bytes are outside the managed heap, because the heap's limit decides how many keys a member can hold, and
 /// a store that fitted before the <see cref="RowList"/> existed must still fit. The lists of several commits share a
-/// block, so none of them knows when it is unused. The finalizer therefore frees the bytes, and their size is reported
-/// to the garbage collector, so that a collection comes before much of that garbage has piled up.</para></summary>
+/// block, so none of them knows when it is unused. The finalizer therefore frees the bytes.</para></summary>
 internal sealed class RowBlock : IPackedRows
 {
     private readonly int _length;
@@ -29,7 +28,7 @@ internal sealed class RowBlock : IPackedRows
         _address = (nint)NativeMemory.Alloc((nuint)_length);
         buffer.AsSpan(0, _length).CopyTo(new Span<byte>((void*)_address, _length));
         ArrayPool<byte>.Shared.Return(buffer);
-        GC.AddMemoryPressure(_length);
+        RowMemory.NoteAllocated(_length);
     }
 
     ~RowBlock() => Free();
@@ -59,7 +58,7 @@ internal sealed class RowBlock : IPackedRows
             return;
         NativeMemory.Free((void*)_address);
         _address = 0;
-        GC.RemoveMemoryPressure(_length);
+        RowMemory.NoteFreed(_length);
     }
 
     private unsafe RowSummary Unpack(ref int offset, long previousMain)

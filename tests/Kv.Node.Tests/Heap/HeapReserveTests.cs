@@ -26,6 +26,16 @@ public sealed class HeapReserveTests
         Assert.Equal(1, _heap.Trims);
     }
 
+    [Theory]
+    [InlineData(150, 0)]
+    [InlineData(250, 1)]
+    public void Rows_outside_the_heap_count_against_the_reserve(long outsideMegabytes, int trims)
+    {
+        (_heap.GarbageBytes, _heap.OutsideBytes) = (950 * Megabyte, outsideMegabytes * Megabyte);
+        _reserve.Check();
+        Assert.Equal(trims, _heap.Trims);
+    }
+
     [Fact]
     public void A_heap_that_is_too_full_to_be_measured_is_trimmed()
     {

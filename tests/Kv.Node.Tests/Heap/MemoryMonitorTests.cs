@@ -41,6 +41,21 @@ public sealed class MemoryMonitorTests
         Assert.True(_log.Has("rejectedRequests=1 "));
     }
 
+    /// <summary>Release 10.4.0 had no rows outside the heap, and took writes until its heap was 70% full.</summary>
+    [Theory]
+    [InlineData(715, true)]
+    [InlineData(750, false)]
+    public void A_member_with_many_rows_outside_the_heap_is_measured_early(long liveMegabytes, bool takesWrites)
+    {
+        (_heap.LiveBytes, _heap.OutsideBytes) = (liveMegabytes * Megabyte, 260 * Megabyte);
+        _heap.GarbageBytes = 30 * Megabyte;
+
+        Pass(seconds: 1);
+
+        Assert.Equal(0, _heap.GarbageBytes);
+        Assert.Equal(takesWrites, _budget.TryGrow());
+    }
+
     [Theory]
     [InlineData(100, 125)]
     [InlineData(600, 40)]

@@ -9,6 +9,8 @@ internal sealed class ModelHeap(ManualTime time) : IHeap
 
     public long GarbageBytes { get; set; }
 
+    public long OutsideBytes { get; set; }
+
     public int Collections { get; private set; }
 
     public int BackgroundCollections { get; private set; }
