@@ -89,13 +89,14 @@ internal sealed class Scrubber(
     }
 
     // The first step of a pass reads all branch pages, so the limit on the rate between steps does not slow it down.
-    // That step runs on a thread of its own, which may block.
+    // That step runs on a thread of its own, which may block. But it keeps freed pages from being reused, so it must
+    // not rest while a defragmentation waits for those pages, or when the growth of the file nears the quota.
     private Action CreateSurveyRest(CancellationToken stop)
     {
-        UpkeepPace pace = member.Pacer.Begin(() => member.Store.Backend.InUseBytes);
+        UpkeepPace pace = member.Pacer.Begin(() => member.Store.Backend.FileBytes);
         return () =>
         {
-            TimeSpan rest = pace.EndStep();
+            TimeSpan rest = pace.EndStep(isUrgent: () => member.Pacer.IsAnyCallerWaiting);
             if (rest == TimeSpan.Zero)
                 return;
             stop.WaitHandle.WaitOne(rest);

@@ -51,6 +51,10 @@ internal sealed class StoreMaintenance(
     {
         using IDisposable waiting = pacer.AddWaitingCaller(deadline);
         using OneAtATime.Exit exit = await _defragmentations.EnterAsync(cancellationToken);
+
+        // Scripts defragment right after a compaction, whose rows may still be in the file.
+        await UntilFinishedAsync(store.Kv.CompactRevision, cancellationToken);
+
         DiskMetrics metrics = diagnostics.Metrics.Disk;
         long start = Stopwatch.GetTimestamp();
         long before = store.Backend.FileBytes;
@@ -58,8 +62,6 @@ internal sealed class StoreMaintenance(
         metrics.DefragmentInFlight.Increment();
         try
         {
-            // Scripts defragment right after a compaction, whose rows may still be in the file.
-            await UntilFinishedAsync(store.Kv.CompactRevision, cancellationToken);
             await _defragmentation.RunAsync(cancellationToken);
         }
         finally

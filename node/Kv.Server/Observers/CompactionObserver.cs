@@ -14,11 +14,15 @@ internal sealed class CompactionObserver(
 {
     private long _start;
     private long _stepStart;
+    private TimeSpan _indexLockTime;
 
-    public void OnStarting(long revision) => _start = Stopwatch.GetTimestamp();
+    public void OnStarting(long revision) => (_start, _indexLockTime) = (Stopwatch.GetTimestamp(), TimeSpan.Zero);
 
-    public void OnIndexCompacted() =>
-        metrics.IndexPause.Observe(Stopwatch.GetElapsedTime(_start).TotalMilliseconds);
+    public void OnIndexLocked() => _stepStart = Stopwatch.GetTimestamp();
+
+    public void OnIndexUnlocked() => _indexLockTime += Stopwatch.GetElapsedTime(_stepStart);
+
+    public void OnIndexCompacted() => metrics.IndexPause.Observe(_indexLockTime.TotalMilliseconds);
 
     public void OnStepping() => _stepStart = Stopwatch.GetTimestamp();
 

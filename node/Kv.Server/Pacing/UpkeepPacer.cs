@@ -7,9 +7,9 @@ namespace Kv.Server.Pacing;
 /// <param name="quotaBytes">Not positive if the store has no quota.</param>
 internal sealed class UpkeepPacer(Func<ulong> readAppliedIndex, long quotaBytes, TimeProvider time)
 {
-    // etcdctl waits only five seconds for a physical compaction or a defragmentation. Resting must not make such a call
-    // fail, so the work runs at full speed once this share of the caller's time has passed.
-    private const double PatientShare = 0.2;
+    // etcdctl waits only five seconds for a physical compaction or a defragmentation. The work runs at full speed once
+    // this share of the caller's time has passed, so resting can fail only a call that had less than that to spare.
+    private const double PatientShare = 0.1;
 
     private readonly Lock _lock = new();
     private readonly HashSet<WaitingCaller> _callers = [];
@@ -19,6 +19,15 @@ internal sealed class UpkeepPacer(Func<ulong> readAppliedIndex, long quotaBytes,
     public long QuotaBytes => quotaBytes;
 
     public ulong AppliedIndex => readAppliedIndex();
+
+    public bool IsAnyCallerWaiting
+    {
+        get
+        {
+            lock (_lock)
+                return _callers.Count > 0;
+        }
+    }
 
     public bool IsAnyCallerShortOfTime
     {

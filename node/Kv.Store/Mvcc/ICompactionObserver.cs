@@ -5,6 +5,11 @@ public interface ICompactionObserver
 {
     void OnStarting(long revision);
 
+    /// <summary>Called when a step has taken the index lock, for which all reads and writes then wait.</summary>
+    void OnIndexLocked();
+
+    void OnIndexUnlocked();
+
     /// <summary>Called after the key index has been compacted, before the rows are deleted.</summary>
     void OnIndexCompacted();
 

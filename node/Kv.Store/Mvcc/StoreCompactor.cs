@@ -71,10 +71,18 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
 
     private void IndexStep(Run run, byte[] from)
     {
+        if (space.Backend.File != _file)
+            return;
+
         var scan = new IndexScan(new KeyRange(from, KeyRange.All.End));
         int budget = IndexStepRows;
         lock (space.IndexLock)
+        {
+            options.Observer?.OnIndexLocked();
             run.IsAnyKept |= _index.Compact(ref scan, run.Job.Revision, ref budget, _droppedInStep);
+        }
+
+        options.Observer?.OnIndexUnlocked();
         byte[]? next = scan.IsDone ? null : scan.Next.ToArray();
         scan.Dispose();
 

@@ -58,7 +58,7 @@ public sealed class UpkeepPaceTests
     }
 
     [Fact]
-    public void Work_rests_for_at_most_a_fifth_of_the_time_that_its_caller_has()
+    public void Work_rests_for_at_most_a_tenth_of_the_time_that_its_caller_has()
     {
         UpkeepPace pace = Begin();
         using IDisposable patient = _pacer.AddWaitingCaller(DateTime.MaxValue);
@@ -66,7 +66,7 @@ public sealed class UpkeepPaceTests
         {
             for (int step = 0; step < 100; step++)
                 WorkBesideWriter(pace);
-            Assert.Equal(TimeSpan.FromSeconds(1) + (90 * Step), _time.Elapsed);
+            Assert.Equal(TimeSpan.FromSeconds(0.5) + (95 * Step), _time.Elapsed);
         }
 
         Assert.NotEqual(TimeSpan.Zero, WorkBesideWriter(pace));
