@@ -96,7 +96,7 @@ internal sealed class KvWriteHandler(
             error = authorizer.CheckWrite(caller, FieldOf(kind), body.Span);
         if (error == KvError.None)
             error = CheckQuota(kind, body.Span);
-        if (error == KvError.None && NeedsRevisionCheck(kind, body.Span))
+        if (error == KvError.None && NeedsRevisionCheck(kind, body.Span) && revisions.MayFail(body.Span))
             error = await LongReadLane.Shared.RunAsync(() => revisions.Check(body.Span), call);
         if (error != KvError.None)
             return await RefuseAsync(error);

@@ -17,6 +17,11 @@ public sealed class TxnRevisionCheck(StoreParts store)
         return NamesRevision(view.Success) || NamesRevision(view.Failure);
     }
 
+    /// <summary>Whether any branch reads at an unreadable revision. If none does, <see cref="Check"/> would find
+    /// nothing. Unlike that method, this one reads no keys, so it is quick enough for any thread.</summary>
+    public bool MayFail(ReadOnlySpan<byte> txn) =>
+        HasUnreadableRevision(txn, store.Kv.CompactRevision, store.Kv.CurrentRevision);
+
     /// <summary>Returns the error of a read at an unreadable revision, if applying the transaction now would end with
     /// that error. The store must have every write that was acknowledged before the request arrived. Thread-safe.
     /// </summary>
@@ -24,9 +29,6 @@ public sealed class TxnRevisionCheck(StoreParts store)
     {
         // The compaction is read first. A revision that it has removed is then also gone when the branches are chosen.
         long compacted = store.Kv.CompactRevision;
-        if (!HasUnreadableRevision(txn, compacted, store.Kv.CurrentRevision))
-            return KvError.None;
-
         if (TakenBranches.Find(store.Kv, txn) is not { } branches)
             return KvError.AnswerTooLarge;
         KvError error = FindFirstError(txn, branches, compacted);
