@@ -27,11 +27,13 @@ public sealed record CatchUpMetrics
         SnapshotBytes = Sum(page, "kv_node_snapshot_progress_bytes_total"),
         IsBusy = Sum(page, "etcd_network_snapshot_receive_inflights_total") > 0 ||
             Sum(page, "etcd_server_snapshot_apply_in_progress_total") > 0,
-        CompletedTransfers = Sum(page, "etcd_network_snapshot_receive_success") ?? 0,
-        FailedTransfers = Sum(page, "etcd_network_snapshot_receive_failures") ?? 0,
-        AppliedIndex = Sum(page, "etcd_server_proposals_applied_total") ?? 0,
-        StoreBytes = Sum(page, "etcd_mvcc_db_total_size_in_bytes") ?? 0,
+        CompletedTransfers = SumOrZero(page, "etcd_network_snapshot_receive_success"),
+        FailedTransfers = SumOrZero(page, "etcd_network_snapshot_receive_failures"),
+        AppliedIndex = SumOrZero(page, "etcd_server_proposals_applied_total"),
+        StoreBytes = SumOrZero(page, "etcd_mvcc_db_total_size_in_bytes"),
     };
+
+    private static long SumOrZero(string page, string name) => Sum(page, name) ?? 0;
 
     /// <summary>Adds up the values of all series of a metric. Returns null if the page has no series of that
     /// metric.</summary>

@@ -83,9 +83,13 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
             await response.EnsureSuccessStatusCode().Content.LoadIntoBufferAsync(bytesMax, end.Token);
             return await response.Content.ReadAsStringAsync(end.Token);
         }
-        catch (Exception exception) when (exception is HttpRequestException or InvalidOperationException ||
-            (exception is OperationCanceledException && !cancellationToken.IsCancellationRequested))
+        catch (Exception exception) when (exception is HttpRequestException or InvalidOperationException)
         {
+            return null;
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            // The caller has not canceled, so the request has timed out or its connection was closed.
             return null;
         }
     }

@@ -140,6 +140,15 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
         }
     }
 
+    /// <summary>Chooses the one failed query that is reported; null if no query has failed. A rejected certificate or
+    /// login comes first, because it names a more specific cause than a failed connection does.</summary>
+    private static QueryResult? FailedQueryToReport(QueryResult[] results)
+    {
+        QueryResult? untrusted = Array.Find(results, each => each.Problem is { IsUntrusted: true });
+        QueryResult? denied = Array.Find(results, each => each.Problem is { IsDenied: true });
+        return untrusted ?? denied ?? Array.Find(results, each => each.Problem is not null);
+    }
+
     /// <summary>Finds the problems that the responses of the etcd members show: an endpoint of another cluster, an
     /// unsupported version, no reachable member, or no quorum.</summary>
     /// <param name="recordedId">The cluster ID in the KvCluster's status; 0 if none has been recorded yet.</param>
@@ -168,11 +177,7 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
                 $"Supported versions: {known}.");
         }
 
-        // Only one failed query is reported. A rejected certificate or login comes first, because it names a more
-        // specific cause than a failed connection does.
-        QueryResult? silent = Array.Find(configured, each => each.Problem is { IsUntrusted: true })
-            ?? Array.Find(configured, each => each.Problem is { IsDenied: true })
-            ?? Array.Find(configured, each => each.Problem is not null);
+        QueryResult? silent = FailedQueryToReport(configured);
         if (reachable.Length == 0 && silent is { Problem: { } problem })
         {
             BlockReason reason = problem.IsUntrusted ? BlockReason.EtcdUntrusted : BlockReason.EtcdUnreachable;

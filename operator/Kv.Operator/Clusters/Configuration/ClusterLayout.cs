@@ -237,8 +237,13 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
     public IReadOnlyList<string> ExtraNames() =>
         [.. Tls?.Client?.ExtraNames ?? [], .. (Spec.ClientService?.Aliases ?? []).SelectMany(NamesOf)];
 
-    public static bool IsStandbyCluster(V1KvCluster each) =>
-        each.Status?.ClusterId is null && (each.Spec.Standby is not null || each.Status?.Standby is not null);
+    public static bool IsStandbyCluster(V1KvCluster each)
+    {
+        bool hasFormed = each.Status?.ClusterId is not null;
+        if (hasFormed)
+            return false;
+        return each.Spec.Standby is not null || each.Status?.Standby is not null;
+    }
 
     public static string VolumeNameOf(string member) => $"data-{member}";
 

@@ -37,10 +37,7 @@ public sealed class MemberContext(
 
     /// <summary>Whether the member is healthy, or has only just missed a check while its pod is ready. One lost
     /// response must not get a serving member removed.</summary>
-    public bool IsServing => IsHealthy ||
-        (IsVoter && pod is { IsTerminating: false, ReadySince: not null } &&
-            !context.HasAlarm(entry!.Id, AlarmKind.Corrupt) &&
-            SilentFor(context.Now) < context.Desired.Times.SilentBeforeRestart);
+    public bool IsServing => IsHealthy || HasJustMissedCheck();
 
     /// <summary>Whether the member is a healthy voter that would survive a restart.</summary>
     public bool IsSound => IsHealthy && HasData;
@@ -112,5 +109,17 @@ public sealed class MemberContext(
         DateTimeOffset since = record.SilentSince ?? now;
         DateTimeOffset podStart = pod?.StartedAt ?? pod?.CreatedAt ?? since;
         return now - (podStart > since ? podStart : since);
+    }
+
+    /// <summary>Whether the member is a voter with a ready pod and no corruption alarm, and has not yet been silent for
+    /// long enough to be restarted.</summary>
+    private bool HasJustMissedCheck()
+    {
+        bool hasReadyPod = pod is { IsTerminating: false, ReadySince: not null };
+        if (!IsVoter || !hasReadyPod)
+            return false;
+        if (context.HasAlarm(entry!.Id, AlarmKind.Corrupt))
+            return false;
+        return SilentFor(context.Now) < context.Desired.Times.SilentBeforeRestart;
     }
 }

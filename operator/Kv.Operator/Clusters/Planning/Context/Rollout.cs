@@ -50,8 +50,18 @@ public sealed class Rollout(PlanContext context)
     /// member's own, so the rollout is tried again as soon as a Job has checked the new settings. In a cluster of one
     /// or two members, such an attempt causes an outage. There the result is false if the member had recovered with its
     /// old settings, and the new settings have not proved to work since.</summary>
-    public bool IsMemberGone => Failure is { Member: [_, ..] name } && context.Observed.Record.Find(name) is null &&
-        (context.Desired.Replicas > 2 || !Failure.IsConfirmed || Proven?.Hash == Desired);
+    public bool IsMemberGone
+    {
+        get
+        {
+            if (Failure is not { Member: [_, ..] name } failure)
+                return false;
+            if (context.Observed.Record.Find(name) is not null)
+                return false;
+            bool survivesAttempt = context.Desired.Replicas > 2;
+            return survivesAttempt || !failure.IsConfirmed || Proven?.Hash == Desired;
+        }
+    }
 
     /// <summary>When the failed rollout may be tried again, or null if it has not failed. The delay grows fourfold with
     /// each attempt, up to a limit. It does not grow while the cluster has no quorum, because an attempt then has no

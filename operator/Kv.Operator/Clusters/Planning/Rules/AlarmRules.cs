@@ -95,9 +95,12 @@ public static class AlarmRules
     }
 
     /// <summary>Whether the operator may yet clear a NOSPACE alarm by itself.</summary>
-    public static bool IsMakingRoom(PlanContext context) =>
-        context.HasAlarm(AlarmKind.NoSpace) && !context.Desired.IsPaused &&
-        (!context.Quorum.Holds || HaveAllRoom(context) || ReclaimSpace(context) is not null);
+    public static bool IsMakingRoom(PlanContext context)
+    {
+        if (!context.HasAlarm(AlarmKind.NoSpace) || context.Desired.IsPaused)
+            return false;
+        return !context.Quorum.Holds || HaveAllRoom(context) || ReclaimSpace(context) is not null;
+    }
 
     /// <summary>Reports a NOSPACE alarm that the operator could not clear, or a member whose memory is full.</summary>
     public static ClusterAction? ReportFull(PlanContext context)

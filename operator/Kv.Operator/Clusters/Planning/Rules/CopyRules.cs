@@ -25,9 +25,18 @@ internal static class CopyRules
     /// <summary>Stops or adopts the pods that a backup tool has restored, discards a status that describes the original
     /// cluster, and cleans up after one copied volume has been chosen. Returns null if none of that is
     /// needed.</summary>
-    public static ClusterAction? Prepare(PlanContext context) =>
-        StopPodsOnCopies(context) ?? AwaitRestore(context) ?? ForgetOriginal(context) ?? RetainOtherCopies(context) ??
-        EndInspections(context) ?? AdoptPod(context);
+    public static ClusterAction? Prepare(PlanContext context)
+    {
+        if (StopPodsOnCopies(context) is { } stop)
+            return stop;
+        if (AwaitRestore(context) is { } wait)
+            return wait;
+        if (ForgetOriginal(context) is { } forget)
+            return forget;
+        if (RetainOtherCopies(context) is { } retain)
+            return retain;
+        return EndInspections(context) ?? AdoptPod(context);
+    }
 
     /// <summary>Inspects each volume with a pod, and then chooses the volume with the most recent log as the start of a
     /// new cluster. If the inspections show that the data was written by this very cluster, the volumes are resumed
@@ -138,10 +147,22 @@ internal static class CopyRules
             return new ClusterAction.InspectVolume(volume.Member, volume.Uid, "It may be a copy.");
         if (pod is { IsOurs: false, IsLeftOver: false })
             return FormationRules.RefuseForeignPod(pod);
-        bool isCurrent = pod is { IsOurs: true, IsTerminating: false } && pod.Inspection?.ClaimUid == volume.Uid &&
-            (pod.Inspection.Contents is not null ||
-                (pod.Template == context.Rollout.HashFor(pod.Member) && !pod.IsFinished));
-        return isCurrent ? null : Stop(context, pod, "Its volume must be inspected first.");
+        return IsCurrentInspection(context, pod, volume)
+            ? null
+            : Stop(context, pod, "Its volume must be inspected first.");
+    }
+
+    /// <summary>Whether the pod inspects this very volume, and either has its result or is still working with the
+    /// current pod template.</summary>
+    private static bool IsCurrentInspection(PlanContext context, ObservedPod pod, ObservedVolume volume)
+    {
+        if (pod is not { IsOurs: true, IsTerminating: false, Inspection: { } inspection })
+            return false;
+        if (inspection.ClaimUid != volume.Uid)
+            return false;
+        if (inspection.Contents is not null)
+            return true;
+        return pod.Template == context.Rollout.HashFor(pod.Member) && !pod.IsFinished;
     }
 
     /// <summary>Waits while a backup tool is still filling a volume, unless the cluster already has a quorum or data.
@@ -217,12 +238,14 @@ internal static class CopyRules
         ObservedPod? pod = context.Observed.Pods
             .Where(pod => pod.Inspection is not null && !VacancyRules.Reserves(context, pod))
             .OrderBy(pod => pod.IsTerminating).FirstOrDefault();
+        if (!isDecided || pod is null)
+            return null;
 
         // A terminating inspection pod is not waited for once the cluster has formed, because a pod on a dead node
         // never ends, and would keep the cluster from being maintained.
-        return isDecided && pod is not null && !(pod.IsTerminating && context.HasFormed)
-            ? Stop(context, pod, "The inspection is over.")
-            : null;
+        if (pod.IsTerminating && context.HasFormed)
+            return null;
+        return Stop(context, pod, "The inspection is over.");
     }
 
     /// <summary>Handles a member's pod that a backup tool has restored, or that an earlier KvCluster of this name has

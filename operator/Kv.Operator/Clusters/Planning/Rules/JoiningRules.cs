@@ -115,9 +115,17 @@ public static class JoiningRules
         if (member.Volume is null)
             return new ClusterAction.CreateVolume(member.Name, "The member is new.");
 
-        bool mayAddLearner = context.Learner is null && context.Quorum.AreAllHealthy && context.DoViewsAgree &&
-            !context.HasAlarm(AlarmKind.Corrupt) && !context.Voters.Any(voter => voter.Pod is { IsTerminating: true });
-        return mayAddLearner ? new ClusterAction.AddLearner(member.Name, member.Record.Reason) : null;
+        return MayAddLearner(context) ? new ClusterAction.AddLearner(member.Name, member.Record.Reason) : null;
+    }
+
+    /// <summary>Whether the cluster has no learner yet, and is stable enough for a change of its membership.</summary>
+    private static bool MayAddLearner(PlanContext context)
+    {
+        if (context.Learner is not null)
+            return false;
+        if (!context.Quorum.AreAllHealthy || !context.DoViewsAgree || context.HasAlarm(AlarmKind.Corrupt))
+            return false;
+        return !context.Voters.Any(voter => voter.Pod is { IsTerminating: true });
     }
 
     /// <summary>Creates the joining member's pod, or replaces a pod that can never join. Returns null if the member has
@@ -141,7 +149,8 @@ public static class JoiningRules
 
         // A pod's --initial-cluster flag cannot change. If the membership changes before the member first starts, that
         // pod can never join, and must be created again.
-        bool hasOldMemberList = isFirstStart && member.Answer is null && member.Pod.ReadySince is null &&
+        bool hasNeverStarted = isFirstStart && member.Answer is null && member.Pod.ReadySince is null;
+        bool hasOldMemberList = hasNeverStarted &&
             member.Pod.InitialCluster.Length > 0 && member.Pod.InitialCluster != context.InitialCluster();
         return hasOldMemberList
             ? new ClusterAction.DeletePod(
@@ -174,12 +183,15 @@ public static class JoiningRules
     /// <summary>Returns advice to append to the status message if the joining member's pod cannot be scheduled, and an
     /// empty string otherwise. If every node already has a member, the replacement of a member that still serves has
     /// nowhere to run. The advice is given only if the cluster can spare the old member.</summary>
-    private static string RoomAdvice(PlanContext context, MemberContext member) =>
-        member.Pod is { Problem: PodProblem.Unschedulable } &&
-        context.Members.FirstOrDefault(other => other is { HasFailed: true, IsHealthy: true }) is { } old &&
-        context.CanSpare(old)
-            ? $". If it needs the node of {old.Name}, add a node or delete the pod {old.Name}"
-            : "";
+    private static string RoomAdvice(PlanContext context, MemberContext member)
+    {
+        if (member.Pod is not { Problem: PodProblem.Unschedulable })
+            return "";
+        MemberContext? old = context.Members.FirstOrDefault(other => other is { HasFailed: true, IsHealthy: true });
+        if (old is null || !context.CanSpare(old))
+            return "";
+        return $". If it needs the node of {old.Name}, add a node or delete the pod {old.Name}";
+    }
 
     private static bool HasCaughtUp(PlanContext context, MemberContext member) =>
         member.Answer is { CaughtUpObservations: >= ObservationsRequired } answer &&

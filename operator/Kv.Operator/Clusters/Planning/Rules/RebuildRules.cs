@@ -29,13 +29,21 @@ public static class RebuildRules
         if (ours.FirstOrDefault(volume => context.Observed.Record.Find(volume.Member) is null) is { } unknown)
             return RecordMemberOf(context, unknown);
 
-        ObservedPod? stray = context.Observed.Pods.FirstOrDefault(pod =>
-            pod is { IsTerminating: false, IsBeingRestored: false } and ({ IsOurs: true } or { IsLeftOver: true }) &&
-            context.Observed.Record.Find(pod.Member) is null);
+        ObservedPod? stray = context.Observed.Pods.FirstOrDefault(pod => IsStray(context, pod));
         return stray is null
             ? RecallFromMembers(context)
             : new ClusterAction.DeletePod(
                 stray.Member, stray.Uid, stray.Version, "The pod belongs to no known member.");
+    }
+
+    /// <summary>Whether a pod of this cluster, or a left-over pod, belongs to no member in the status and may be
+    /// deleted. A pod that is already terminating, or that a backup tool is still restoring, is left alone.</summary>
+    private static bool IsStray(PlanContext context, ObservedPod pod)
+    {
+        if (pod.IsTerminating || pod.IsBeingRestored)
+            return false;
+        bool mayDelete = pod.IsOurs || pod.IsLeftOver;
+        return mayDelete && context.Observed.Record.Find(pod.Member) is null;
     }
 
     /// <summary>Records a member that the operator has added to etcd's member list but that is missing from the status,

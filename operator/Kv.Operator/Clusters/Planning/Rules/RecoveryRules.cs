@@ -119,10 +119,14 @@ public static class RecoveryRules
                 $"Starting the requested recovery from {due.Recovery.DescribeSource()}.")
             : null;
 
-    private static bool MayBegin(PlanContext context, ObservedRestore restore) =>
-        RestoreChecks.WhyVoid(context, restore) is null &&
-        RestoreChecks.VolumeOf(context, restore.Recovery) is not null &&
-        RestoreChecks.Awaited(context, restore.Recovery.Source, restore.NeedsQuorumLoss) is null;
+    private static bool MayBegin(PlanContext context, ObservedRestore restore)
+    {
+        bool isPlanVoid = RestoreChecks.WhyVoid(context, restore) is not null;
+        if (isPlanVoid)
+            return false;
+        bool hasVolume = RestoreChecks.VolumeOf(context, restore.Recovery) is not null;
+        return hasVolume && RestoreChecks.Awaited(context, restore.Recovery.Source, restore.NeedsQuorumLoss) is null;
+    }
 
     private static RecoveryStep StepAfterStop(RecoveryRecord recovery)
     {

@@ -102,10 +102,13 @@ public static class RepairRules
     /// <summary>Whether the member keeps crashing for a reason of its own. A crash loop is blamed on the member only if
     /// another member is healthy with the same pod template. Running out of memory is never blamed on the
     /// member.</summary>
-    private static bool CrashesAlone(PlanContext context, MemberContext member) =>
-        member.Pod is { Problem: PodProblem.Crashing, HasExternalProblem: false } pod &&
-        member.IsDown && pod.Crashes >= context.Desired.Times.CrashesMax &&
-        context.Ready.Any(other => other.IsHealthy && other.Pod?.Template == pod.Template);
+    private static bool CrashesAlone(PlanContext context, MemberContext member)
+    {
+        if (member.Pod is not { Problem: PodProblem.Crashing, HasExternalProblem: false } pod)
+            return false;
+        bool keepsCrashing = member.IsDown && pod.Crashes >= context.Desired.Times.CrashesMax;
+        return keepsCrashing && context.Ready.Any(other => other.IsHealthy && other.Pod?.Template == pod.Template);
+    }
 
     /// <summary>Whether an unfinished rollout has given the member new settings with which it has not served yet. The
     /// settings are then the likely cause of its problem, and not the member. <see cref="TemplateRules"/> takes the

@@ -70,9 +70,7 @@ public static class TemplateRules
     /// for is dropped, so that the same change would have to begin again.</summary>
     internal static MemberRecord Refresh(PlanContext context, MemberContext member, MemberRecord record)
     {
-        bool isFailing =
-            member.Pod is { IsTerminating: false, NodeDownSince: null, Problem: not PodProblem.Unschedulable } &&
-            (member.IsDown || (member is { IsVoter: true, IsHealthy: false } && context.Quorum.Holds));
+        bool isFailing = IsFailing(context, member);
         record = record with { FailingSince = isFailing ? record.FailingSince ?? context.Now : null };
         if (member is not { IsHealthy: true, Pod: { IsTerminating: false, ReadySince: { } since } pod })
             return record;
@@ -81,6 +79,17 @@ public static class TemplateRules
             Served = ServedBy(context, member, pod.Template, readyFor: context.Now - since),
             RolledTo = record.RolledTo == context.Desired.Template ? record.RolledTo : "",
         };
+    }
+
+    /// <summary>Whether the member is down, or is an unhealthy voter although the cluster has a quorum. The result is
+    /// false if the member's pod is missing, terminating, unschedulable or on a node that is down.</summary>
+    private static bool IsFailing(PlanContext context, MemberContext member)
+    {
+        if (member.Pod is not { IsTerminating: false, NodeDownSince: null, Problem: not PodProblem.Unschedulable })
+            return false;
+        if (member.IsDown)
+            return true;
+        return member is { IsVoter: true, IsHealthy: false } && context.Quorum.Holds;
     }
 
     /// <summary>Returns the failed rollout to keep in the status. Returns null if there is none, if the spec no longer

@@ -24,9 +24,9 @@ public static class UpgradeRules
     public static ClusterAction? SkipForLostQuorum(PlanContext context)
     {
         MemberContext? stranded = FindStranded(context, context.Desired.Times.FailingBeforeChange);
-        return context.HasLostQuorum && stranded is not null && AwaitingSnapshot(context) is { } upgrade
-            ? Skip(upgrade, stranded)
-            : null;
+        if (!context.HasLostQuorum || stranded is null)
+            return null;
+        return AwaitingSnapshot(context) is { } upgrade ? Skip(upgrade, stranded) : null;
     }
 
     /// <summary>Takes the snapshot before an upgrade at once, even outside the rollout window, if a member cannot pull
@@ -56,11 +56,13 @@ public static class UpgradeRules
     }
 
     /// <summary>The upgrade that waits for its snapshot; null if none does.</summary>
-    internal static DesiredUpgrade? AwaitingSnapshot(PlanContext context) =>
-        context.Desired.Upgrade is { TakesSnapshot: true, HasDestination: true } upgrade &&
-        RecordOf(context) is null or { Step: UpgradeSnapshotStep.Taking }
-            ? upgrade
-            : null;
+    internal static DesiredUpgrade? AwaitingSnapshot(PlanContext context)
+    {
+        if (context.Desired.Upgrade is not { TakesSnapshot: true, HasDestination: true } upgrade)
+            return null;
+        bool isSnapshotPending = RecordOf(context) is null or { Step: UpgradeSnapshotStep.Taking };
+        return isSnapshotPending ? upgrade : null;
+    }
 
     private static ClusterAction AdvanceSnapshot(PlanContext context, DesiredUpgrade upgrade)
     {
@@ -95,9 +97,13 @@ public static class UpgradeRules
 
     /// <summary>Whether the upgrade is over, because all members are updated and healthy. The record of the snapshot
     /// that was taken before the upgrade can then be discarded.</summary>
-    internal static bool IsOver(PlanContext context) =>
-        context.Desired is { Upgrade: null, Problem: null } && context.Observed.Members is not null &&
-        context.Ready.All(member => member is { IsUpdated: true, IsHealthy: true });
+    internal static bool IsOver(PlanContext context)
+    {
+        if (context.Desired is not { Upgrade: null, Problem: null })
+            return false;
+        bool hasMemberList = context.Observed.Members is not null;
+        return hasMemberList && context.Ready.All(member => member is { IsUpdated: true, IsHealthy: true });
+    }
 
     /// <summary>Returns the record of the snapshot for the present upgrade, or null if there is none yet. The record is
     /// matched by the image that the upgrade starts from, so it stays valid if the target version changes

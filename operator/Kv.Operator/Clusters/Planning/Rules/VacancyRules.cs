@@ -72,10 +72,13 @@ public static class VacancyRules
     /// <summary>Whether the replacement's inspection pod has run on a usable node, which proves that the replacement
     /// can be scheduled. A member that is returning may need the same node, so the proof counts only while all members
     /// that stay are healthy.</summary>
-    private static bool HasPlace(PlanContext context) =>
-        context.Joiner?.Pod is { NodeDownSince: null, IsNodeCordoned: false, IsTerminating: false }
-            and { Inspection: { Contents: not null } or { Failure: not null } } &&
-        context.Ready.All(member => member.IsHealthy) && !IsTaken(context);
+    private static bool HasPlace(PlanContext context)
+    {
+        if (context.Joiner?.Pod is not { NodeDownSince: null, IsNodeCordoned: false, IsTerminating: false } pod)
+            return false;
+        bool hasInspectionRun = pod.Inspection is { Contents: not null } or { Failure: not null };
+        return hasInspectionRun && context.Ready.All(member => member.IsHealthy) && !IsTaken(context);
+    }
 
     /// <summary>Whether each member needs a node of its own, and another member runs on the joining member's
     /// node.</summary>
