@@ -8,6 +8,8 @@ namespace Kv.Simulation.Tests.Mutations;
 [Quick(ReadsSource = true)]
 public sealed class MutationTests
 {
+    private const string HunkSeparator = "@@";
+
     [Fact]
     public void Each_patch_applies_to_the_source()
     {
@@ -18,9 +20,17 @@ public sealed class MutationTests
         {
             string[] lines = File.ReadAllLines(patch);
             string source = File.ReadAllText(Path.Combine(Folder(), "../../..", lines[0]["--- a/".Length..]));
-            IEnumerable<string> before = lines.Skip(3).Where(line => line[0] != '+').Select(line => line[1..]);
-            Assert.Contains(string.Join('\n', before), source, StringComparison.Ordinal);
+            foreach (string textBefore in ReadTextBeforeEachHunk(lines))
+                Assert.Contains(textBefore, source, StringComparison.Ordinal);
         });
+    }
+
+    private static IEnumerable<string> ReadTextBeforeEachHunk(string[] patchLines)
+    {
+        // The first two lines name the file, and each hunk begins with a line that gives its place.
+        IEnumerable<string> linesBefore = patchLines.Skip(3).Where(line => line[0] != '+')
+            .Select(line => line[0] == '@' ? HunkSeparator : line[1..]);
+        return string.Join('\n', linesBefore).Split($"\n{HunkSeparator}\n");
     }
 
     private static string Folder([CallerFilePath] string thisFile = "") => Path.GetDirectoryName(thisFile)!;
