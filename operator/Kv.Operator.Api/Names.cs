@@ -21,6 +21,9 @@ public static class Names
     public const string Cluster = "kvoperator.io/cluster";
     public const string Member = "kvoperator.io/member";
 
+    /// <summary>This label is on a cluster's archiver pod. Its value is the cluster's name.</summary>
+    public const string Archiver = "kvoperator.io/archiver";
+
     /// <summary>On pods that the client Service may select.</summary>
     public const string Serving = "kvoperator.io/serving";
 
@@ -109,6 +112,13 @@ public static class Names
 
     /// <summary>On a Secret: the namespace and name of its KvUser.</summary>
     public const string User = "kvoperator.io/user";
+
+    /// <summary>On a KvUser's Secret, this annotation names the key of the Secret that holds the password.</summary>
+    public const string PasswordKey = "kvoperator.io/password-key";
+
+    /// <summary>On a KvUser's Secret, this annotation names the namespace in which the operator wrote the Secret. It
+    /// distinguishes a backup tool's copy from a Secret that was written for a KvUser of another namespace.</summary>
+    public const string WrittenIn = "kvoperator.io/written-in";
 
     /// <summary>On a KvUser: changing the value requests a new certificate.</summary>
     public const string RenewCertificate = "kvoperator.io/renew-certificate";

@@ -5,7 +5,11 @@ using Kv.Kubernetes.Entities;
 
 namespace Kv.Operator.Api;
 
-[KubernetesEntity(Group = Names.Group, ApiVersion = "v1", Kind = "KvCluster", PluralName = "kvclusters")]
+[KubernetesEntity(
+    Group = Names.Group,
+    ApiVersion = ResourceKinds.Version,
+    Kind = ResourceKinds.Cluster,
+    PluralName = ResourceKinds.ClusterPlural)]
 [KubernetesEntityShortNames("kvc")]
 [KubernetesEntityCategories("all")]
 [ScaleSubresource(".spec.replicas", ".status.replicas", LabelSelectorPath = ".status.selector")]

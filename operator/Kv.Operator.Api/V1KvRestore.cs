@@ -5,7 +5,11 @@ using Kv.Kubernetes.Entities;
 
 namespace Kv.Operator.Api;
 
-[KubernetesEntity(Group = Names.Group, ApiVersion = "v1", Kind = "KvRestore", PluralName = "kvrestores")]
+[KubernetesEntity(
+    Group = Names.Group,
+    ApiVersion = ResourceKinds.Version,
+    Kind = ResourceKinds.Restore,
+    PluralName = ResourceKinds.RestorePlural)]
 [KubernetesEntityShortNames("kvr")]
 [GenericAdditionalPrinterColumn(".spec.cluster", "Cluster", "string")]
 [GenericAdditionalPrinterColumn(".status.phase", "Phase", "string")]

@@ -5,7 +5,11 @@ using Kv.Kubernetes.Entities;
 
 namespace Kv.Operator.Api;
 
-[KubernetesEntity(Group = Names.Group, ApiVersion = "v1", Kind = "KvSnapshot", PluralName = "kvsnapshots")]
+[KubernetesEntity(
+    Group = Names.Group,
+    ApiVersion = ResourceKinds.Version,
+    Kind = ResourceKinds.Snapshot,
+    PluralName = ResourceKinds.SnapshotPlural)]
 [KubernetesEntityShortNames("kvs")]
 [GenericAdditionalPrinterColumn(".spec.cluster", "Cluster", "string")]
 [GenericAdditionalPrinterColumn(".status.phase", "Phase", "string")]

@@ -5,7 +5,11 @@ using Kv.Kubernetes.Entities;
 
 namespace Kv.Operator.Api;
 
-[KubernetesEntity(Group = Names.Group, ApiVersion = "v1", Kind = "KvUser", PluralName = "kvusers")]
+[KubernetesEntity(
+    Group = Names.Group,
+    ApiVersion = ResourceKinds.Version,
+    Kind = ResourceKinds.User,
+    PluralName = ResourceKinds.UserPlural)]
 [KubernetesEntityShortNames("kvu")]
 [GenericAdditionalPrinterColumn(".spec.cluster", "Cluster", "string")]
 [GenericAdditionalPrinterColumn(".status.username", "User", "string")]

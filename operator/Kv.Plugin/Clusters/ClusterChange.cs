@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
 
@@ -23,7 +24,7 @@ internal sealed record ClusterChange(Kubectl Kubectl, Screen Screen, string Name
     public Task<ClusterView> ReadAsync() => ClusterView.ReadAsync(Kubectl, Name);
 
     public async Task<ClusterView> ReadUnpausedAsync() =>
-        await ReadAsync() is var cluster && cluster.Spec.IsTrue("paused")
+        await ReadAsync() is var cluster && cluster.Spec.IsTrue(SpecField.Paused)
         ? throw new PluginException($"{Title} is paused, so the operator would not act. Set spec.paused to false")
         : cluster;
 
@@ -34,10 +35,10 @@ internal sealed record ClusterChange(Kubectl Kubectl, Screen Screen, string Name
     /// <param name="value">Null removes the annotation. A removal is sent even after Ctrl-C.</param>
     public Task AnnotateAsync(string name, string? value) =>
         (value is null ? this with { Kubectl = Kubectl with { Interrupted = default } } : this).PatchAsync(
-            JsonPaths.Nest("metadata.annotations", new JsonObject { [$"kvoperator.io/{name}"] = value }));
+            JsonPaths.Nest("metadata.annotations", new JsonObject { [name] = value }));
 
     public Task<ClusterView> FollowAsync(Func<ClusterView, bool> isDone) =>
-        FollowAsync(isDone, each => each.Status.Text("message"));
+        FollowAsync(isDone, each => each.Status.Text(StatusField.Message));
 
     /// <param name="describe">The text to print whenever it changes.</param>
     public async Task<ClusterView> FollowAsync(Func<ClusterView, bool> isDone, Func<ClusterView, string> describe) =>
@@ -70,7 +71,7 @@ internal sealed record ClusterChange(Kubectl Kubectl, Screen Screen, string Name
                 answered = clock.Elapsed;
                 if (isDone(json))
                     return json;
-                bool isStale = json.Number("status.observedGeneration") < json.Number("metadata.generation");
+                bool isStale = json.Number(ClusterField.ObservedGeneration) < json.Number("metadata.generation");
                 if (!isStale && describe?.Invoke(json) is { Length: > 0 } text && text != shown)
                     Screen.Fact($"[{clock.Elapsed:hh\\:mm\\:ss}]", shown = text);
             }

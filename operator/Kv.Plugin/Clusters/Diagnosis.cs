@@ -1,5 +1,7 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Kv.Operator.Api;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
 
@@ -24,53 +26,61 @@ internal static partial class Diagnosis
     private static readonly TimeSpan RepairShownFor = TimeSpan.FromDays(7);
 
     private static readonly string[] BackupConditions =
-        ["BackupReady", "DestinationReady", "CopyDestinationReady", "CopyReady", "ArchiveReady", "ArchiveVerified"];
+        [ConditionTypes.BackupReady, ConditionTypes.DestinationReady, ConditionTypes.CopyDestinationReady,
+            ConditionTypes.CopyReady, ConditionTypes.ArchiveReady, ConditionTypes.ArchiveVerified];
 
     private const string CheckOperator = "Check that the operator runs and watches this namespace.";
 
     /// <summary>The conditions to report, the most urgent first. NAME stands for the name and namespace.</summary>
     private static readonly (string Type, string Status, bool IsFault, string Advice)[] Watched =
     [
-        ("Available", "False", true, ""),
-        ("Degraded", "True", true, ""),
-        ("SpecValid", "False", true, ""),
-        ("MemberUnreachable", "True", true, "If its node runs, check the NetworkPolicies, DNS and certificates."),
-        ("Following", "False", true, "Follow the message, and read the log of the standby's pod."),
-        ("Promotable", "False", false, "Correct this now, before you need the standby."),
-        ("Promotable", "True", false, "A promotion would work, but correct this first if you can."),
-        ("SourceNotified", "False", false,
+        (ConditionTypes.Available, "False", true, ""),
+        (ConditionTypes.Degraded, "True", true, ""),
+        (ConditionTypes.SpecValid, "False", true, ""),
+        (ConditionTypes.MemberUnreachable, "True", true,
+            "If its node runs, check the NetworkPolicies, DNS and certificates."),
+        (ConditionTypes.Following, "False", true, "Follow the message, and read the log of the standby's pod."),
+        (ConditionTypes.Promotable, "False", false, "Correct this now, before you need the standby."),
+        (ConditionTypes.Promotable, "True", false, "A promotion would work, but correct this first if you can."),
+        (ConditionTypes.SourceNotified, "False", false,
             "The old source does not stop by itself, so hibernate it. Allow writing below replaced/ in its archive, " +
             "or remove spec.standby."),
-        ("AuthorityLost", "True", false, "Give clients their new certificates, and the new CA."),
-        ("StorageReady", "False", false, "Check the members' PVCs with kubectl describe pvc."),
-        ("StorageReady", "True", false, "Follow the message."),
-        ("BackupReady", "False", false, "Run kubectl kv backups NAME, and correct the cause."),
-        ("DestinationReady", "False", false, "Correct the destination in spec.snapshots, or its rights."),
-        ("CopyDestinationReady", "False", false, "Correct spec.snapshots.copyTo, or its rights."),
-        ("CopyReady", "False", false, "Run kubectl kv backups NAME."),
-        ("ArchiveReady", "False", false, "Read the log of the archiver's pod."),
-        ("ArchiveReady", "True", false, "Restores still work, but the archive grows until you correct this."),
-        ("ArchiveVerified", "False", false, "Take a snapshot now, with kubectl kv snapshot NAME."),
+        (ConditionTypes.AuthorityLost, "True", false, "Give clients their new certificates, and the new CA."),
+        (ConditionTypes.StorageReady, "False", false, "Check the members' PVCs with kubectl describe pvc."),
+        (ConditionTypes.StorageReady, "True", false, "Follow the message."),
+        (ConditionTypes.BackupReady, "False", false, "Run kubectl kv backups NAME, and correct the cause."),
+        (ConditionTypes.DestinationReady, "False", false, "Correct the destination in spec.snapshots, or its rights."),
+        (ConditionTypes.CopyDestinationReady, "False", false, "Correct spec.snapshots.copyTo, or its rights."),
+        (ConditionTypes.CopyReady, "False", false, "Run kubectl kv backups NAME."),
+        (ConditionTypes.ArchiveReady, "False", false, "Read the log of the archiver's pod."),
+        (ConditionTypes.ArchiveReady, "True", false,
+            "Restores still work, but the archive grows until you correct this."),
+        (ConditionTypes.ArchiveVerified, "False", false, "Take a snapshot now, with kubectl kv snapshot NAME."),
         .. BackupConditions.Select(type => (type, "Unknown", false, "Do not rely on this backup until this is True.")),
-        ("ForeignBackups", "True", false, "If this cluster should have their data, restore one of them."),
-        ("DeletionProtected", "False", false, "Install the operator's chart with deletionProtection: true."),
-        ("Paused", "True", false, "The operator repairs nothing until you set spec.paused to false."),
-        ("LeaderPreferred", "False", false, "If this lasts, check spec.preferredLeaderZones and the members there."),
-        ("FaultTolerant", "False", false, "Add nodes or zones, and spread the members with spec.scheduling."),
-        ("Open", "True", false, "Set spec.tls.peer, and spec.tls.client.requireClientCertificate."),
+        (ConditionTypes.ForeignBackups, "True", false, "If this cluster should have their data, restore one of them."),
+        (ConditionTypes.DeletionProtected, "False", false,
+            "Install the operator's chart with deletionProtection: true."),
+        (ConditionTypes.Paused, "True", false, "The operator repairs nothing until you set spec.paused to false."),
+        (ConditionTypes.LeaderPreferred, "False", false,
+            "If this lasts, check spec.preferredLeaderZones and the members there."),
+        (ConditionTypes.FaultTolerant, "False", false,
+            "Add nodes or zones, and spread the members with spec.scheduling."),
+        (ConditionTypes.Open, "True", false, "Set spec.tls.peer, and spec.tls.client.requireClientCertificate."),
     ];
 
     private static readonly Dictionary<string, string> Commands = new()
     {
-        ["QuorumLost"] = "Bring back the members' nodes and volumes. If you cannot, run kubectl kv recover NAME. " +
+        [Reasons.QuorumLost] =
+            "Bring back the members' nodes and volumes. If you cannot, run kubectl kv recover NAME. " +
             "If their files are damaged, use kubectl kv restore, or without a backup kubectl kv accept.",
-        ["DataLost"] = "Run kubectl kv backups NAME, then kubectl kv restore NAME.",
-        ["SourceSilent"] = "Check the source and its archiver. If it is lost, run kubectl kv promote NAME --force.",
-        ["SecretMissing"] = "Create the Secret that the message names, or correct its name in the spec.",
-        ["ClaimMissing"] = "Create the PVC that the message names, or correct its name in the spec.",
-        ["LowSpace"] = "Expand the volumes, or run kubectl kv top NAME and delete keys.",
-        ["LowMemory"] = "Raise the memory that the message names, or run kubectl kv top NAME and delete keys.",
-        ["StoreFull"] = "Raise the limit that the message names. Or run kubectl kv top NAME, and delete keys.",
+        [Reasons.DataLost] = "Run kubectl kv backups NAME, then kubectl kv restore NAME.",
+        [Reasons.SourceSilent] =
+        "Check the source and its archiver. If it is lost, run kubectl kv promote NAME --force.",
+        [Reasons.SecretMissing] = "Create the Secret that the message names, or correct its name in the spec.",
+        [Reasons.ClaimMissing] = "Create the PVC that the message names, or correct its name in the spec.",
+        [Reasons.LowSpace] = "Expand the volumes, or run kubectl kv top NAME and delete keys.",
+        [Reasons.LowMemory] = "Raise the memory that the message names, or run kubectl kv top NAME and delete keys.",
+        [Reasons.StoreFull] = "Raise the limit that the message names. Or run kubectl kv top NAME, and delete keys.",
     };
 
     private static readonly Lazy<Dictionary<string, string>> Manual = new(ReadManual);
@@ -92,7 +102,8 @@ internal static partial class Diagnosis
 
     private static IEnumerable<Finding> OfMembers(ClusterView cluster, MemberPods pods, DateTimeOffset now)
     {
-        if (cluster.Members.Where(pods.Contradicts).Select(each => each.Text("name")).ToArray() is [_, ..] names)
+        if (cluster.Members.Where(pods.Contradicts).Select(each => each.Text(MemberField.Name))
+            .ToArray() is [_, ..] names)
         {
             yield return new Finding(
                 PodsNotReady,
@@ -103,20 +114,20 @@ internal static partial class Diagnosis
 
         foreach (JsonNode member in cluster.Members)
         {
-            if (member.Text("damagedFile") is { Length: > 0 } file)
+            if (member.Text(MemberField.DamagedFile) is { Length: > 0 } file)
             {
                 yield return new Finding(
                     "FileDamaged",
-                    $"The {file} of {member.Text("name")} is damaged or gone, so it may not start again.",
+                    $"The {file} of {member.Text(MemberField.Name)} is damaged or gone, so it may not start again.",
                     "Take a snapshot now. Then delete its PVC, and it serves until it is replaced.",
                     true);
             }
 
-            if (now - member.Time("repairedAt") is not { } age || age > RepairShownFor)
+            if (now - member.Time(MemberField.RepairedAt) is not { } age || age > RepairShownFor)
                 continue;
             yield return new Finding(
                 "MemberRepaired",
-                $"{member.Text("name")} repaired its damaged database or log {Screen.Age(age)} ago.",
+                $"{member.Text(MemberField.Name)} repaired its damaged database or log {Screen.Age(age)} ago.",
                 "Read its log, and check its disk and its node's memory.",
                 false);
         }
@@ -125,15 +136,15 @@ internal static partial class Diagnosis
     private static IEnumerable<Finding> Find(ClusterView cluster, DateTimeOffset now)
     {
         // The API server fills in the defaults of a status, so even a new cluster has one.
-        if (cluster.Status.At("phase") is null)
+        if (cluster.Status.At(StatusField.Phase) is null)
             yield return new Finding("NoStatus", "The operator has not seen this cluster yet.", CheckOperator, true);
-        if (now - cluster.Status.Time("observedAt") is { } age && age > StatusAgeMax)
+        if (now - cluster.Status.Time(StatusField.ObservedAt) is { } age && age > StatusAgeMax)
             yield return new Finding(StaleStatus, $"This status is {Screen.Age(age)} old.", CheckOperator, true);
         foreach ((string type, string status, bool isFault, string advice) in Watched)
         {
             if (!cluster.Says(type, status))
                 continue;
-            JsonNode?[] entries = type == "Degraded" ? cluster.Problems : [cluster.Condition(type)];
+            JsonNode?[] entries = type == ConditionTypes.Degraded ? cluster.Problems : [cluster.Condition(type)];
             foreach (JsonNode? entry in entries)
             {
                 string reason = entry.Text("reason");
@@ -142,7 +153,7 @@ internal static partial class Diagnosis
                 string title = isFault ? reason : $"{type}={status} ({reason})";
                 var finding = new Finding(title, entry.Text("message"), AdviceOn(cluster, reason, advice), isFault)
                 {
-                    Command = reason == "Replaced" && cluster.IsAsleep
+                    Command = reason == Reasons.Replaced && cluster.IsAsleep
                         ? SiteHints.CommandToFollowFrom(cluster)
                         : NextCommands.For(reason, cluster.Name, cluster.Scope),
                 };
@@ -152,7 +163,8 @@ internal static partial class Diagnosis
     }
 
     private static bool AwaitsResume(ClusterView cluster, string reason) =>
-        cluster.Says("Paused") && reason is "MemberDown" or "MemberReplacing" or "Replaced";
+        cluster.Says(ConditionTypes.Paused) &&
+        reason is Reasons.MemberDown or Reasons.MemberReplacing or Reasons.Replaced;
 
     private static Finding WithResume(Finding finding, ClusterView cluster) => finding with
     {
@@ -164,9 +176,14 @@ internal static partial class Diagnosis
     // A cluster that a person has hibernated matches its spec, so the operator lists no problem.
     private static IEnumerable<Finding> OfOldSource(ClusterView cluster)
     {
-        if (!cluster.IsReplaced || !cluster.IsAsleep || cluster.Problems.Any(each => each.Text("reason") == "Replaced"))
+        if (!cluster.IsReplaced || !cluster.IsAsleep ||
+            cluster.Problems.Any(each => each.Text("reason") == Reasons.Replaced))
+        {
             yield break;
-        yield return new Finding("Replaced", "Awake, it could be a second writer.", "Make this site a standby.", false)
+        }
+
+        yield return new Finding(
+            Reasons.Replaced, "Awake, it could be a second writer.", "Make this site a standby.", false)
         {
             Command = SiteHints.CommandToFollowFrom(cluster),
         };
@@ -176,11 +193,12 @@ internal static partial class Diagnosis
     private static IEnumerable<Finding> OfAuthentication(ClusterView cluster)
     {
         // Restored data can have authentication on before the operator has a user there.
-        if (cluster.Problems.Any(each => each.Text("reason") == "AccessDenied"))
+        if (cluster.Problems.Any(each => each.Text("reason") == Reasons.AccessDenied))
             yield break;
 
-        bool isAwaited = cluster.Spec.IsTrue("auth.enabled") && !cluster.Status.IsTrue("auth.enabled");
-        if (isAwaited && cluster.Says("Available") && cluster.Status.Text("auth.message") is { Length: > 0 } cause)
+        bool isAwaited = cluster.Spec.IsTrue(SpecField.AuthEnabled) && !cluster.Status.IsTrue(StatusField.AuthEnabled);
+        if (isAwaited && cluster.Says(ConditionTypes.Available) &&
+            cluster.Status.Text(StatusField.AuthMessage) is { Length: > 0 } cause)
         {
             string message = $"The spec asks for authentication, but it is still off. {cause}";
             yield return new Finding("AuthenticationOff", message, "Follow the message, or correct spec.auth.", true)
@@ -192,38 +210,40 @@ internal static partial class Diagnosis
 
     private static bool IsExpected(ClusterView cluster, string type, string reason)
     {
-        if (reason is "Forming" or "Hibernated" or "NoneYet" or "Starting" or "Prepared")
+        if (reason is Reasons.Forming or Reasons.Hibernated or Reasons.NoneYet or Reasons.Starting or Reasons.Prepared)
             return true;
 
         // While StorageReady is true, any reason but this one is a warning.
-        if (reason == "AllBound")
+        if (reason == Reasons.AllBound)
             return true;
-        if (type == "ArchiveReady" && reason == "Archiving")
+        if (type == ConditionTypes.ArchiveReady && reason == Reasons.Archiving)
             return true;
-        if ((cluster.IsAsleep || cluster.IsStandby) && reason is "Suspended" or "Standby")
+        if ((cluster.IsAsleep || cluster.IsStandby) && reason is Reasons.Suspended or Reasons.Standby)
             return true;
 
         // Without a quorum, advice about a single member or about the number of members would be misleading.
-        return cluster.Says("Available", "False") && (type == "FaultTolerant" || reason == "MemberDown");
+        return cluster.Says(ConditionTypes.Available, "False") &&
+            (type == ConditionTypes.FaultTolerant || reason == Reasons.MemberDown);
     }
 
     private static string AdviceOn(ClusterView cluster, string reason, string general) => reason switch
     {
-        "QuorumLost" when cluster.Status.At("recovery") is not null =>
+        Reasons.QuorumLost when cluster.Status.At(StatusField.Recovery) is not null =>
             "A restore has stopped the members. Follow it with kubectl get kvr.",
-        "QuorumLost" or "DataLost" when cluster.IsReplaced =>
+        Reasons.QuorumLost or Reasons.DataLost when cluster.IsReplaced =>
             "A standby has replaced this cluster. While that site serves, a recovery here makes a second writer.",
-        "QuorumLost" when cluster.Problems.Any(each => IsCuredWithoutRecovery(each.Text("reason"))) =>
+        Reasons.QuorumLost when cluster.Problems.Any(each => IsCuredWithoutRecovery(each.Text("reason"))) =>
             "First cure the faults of the pods below, which needs no recovery. Then look at the status again.",
-        "Sealed" when cluster.IsSealed =>
+        Reasons.Sealed when cluster.IsSealed =>
             "Check the standby's status. Then run the switchover again, to finish it or with --call-off.",
-        "TooFewMembers" when cluster.Spec.Number("replicas") >= 3 =>
+        Reasons.TooFewMembers when cluster.Spec.Number(SpecField.Replicas) >= 3 =>
             "Wait for the missing members to join. If a pod is Pending, give it a node.",
-        "TooFewMembers" => "Run at least three members.",
+        Reasons.TooFewMembers => "Run at least three members.",
         _ => (AdviceFor(reason) ?? general).Replace("NAME", cluster.Arguments, StringComparison.Ordinal),
     };
 
-    private static bool IsCuredWithoutRecovery(string reason) => reason is "PodImageMissing" or "PodOutOfMemory";
+    private static bool IsCuredWithoutRecovery(string reason) =>
+        reason is Reasons.PodImageMissing or Reasons.PodOutOfMemory;
 
     private static Dictionary<string, string> ReadManual()
     {

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Clusters;
@@ -10,18 +11,19 @@ internal sealed class MemberPods(ClusterView cluster, JsonNode? list)
     /// <summary>The number of members that are ready according to both the status and their pods.</summary>
     public long ReadyCount => list is null
         ? Reported
-        : Math.Min(Reported, cluster.Members.Count(each => each.IsTrue("healthy") && StateOf(each) == "Running"));
+        : Math.Min(
+            Reported, cluster.Members.Count(each => each.IsTrue(MemberField.Healthy) && StateOf(each) == "Running"));
 
-    private long Reported => cluster.Status.Number("readyReplicas") ?? 0;
+    private long Reported => cluster.Status.Number(StatusField.ReadyReplicas) ?? 0;
 
     /// <summary>Whether the status calls a member healthy although its pod is not. A new member serves shortly before
     /// its first probe, which is no contradiction unless the status counts it as ready.</summary>
-    public bool Contradicts(JsonNode member) => list is not null && member.IsTrue("healthy") &&
+    public bool Contradicts(JsonNode member) => list is not null && member.IsTrue(MemberField.Healthy) &&
         StateOf(member) != "Running" && (ReadyCount < Reported || StateOf(member) == "none");
 
     public string StateOf(JsonNode member)
     {
-        if (Array.Find(list.Items("items"), each => each.Name() == member.Text("name")) is not { } pod)
+        if (Array.Find(list.Items("items"), each => each.Name() == member.Text(MemberField.Name)) is not { } pod)
             return list is null ? "?" : "none";
         if (pod.At("metadata.deletionTimestamp") is not null)
             return "Terminating";

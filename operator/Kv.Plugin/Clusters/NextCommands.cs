@@ -1,3 +1,4 @@
+using Kv.Operator.Api;
 using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Clusters;
@@ -11,30 +12,35 @@ internal static class NextCommands
     public static string? For(string reason, string name, string scope)
     {
         string cluster = $"{name} {scope}";
-        string pods = $"-l kvoperator.io/cluster={name} {scope}";
+        string pods = $"-l {Names.Cluster}={name} {scope}";
         return reason switch
         {
             _ when IsCuredInSpec(reason) => $"kubectl edit kvcluster {cluster} {Kubectl.ManagerFlag}",
-            "RecoveryRefused" => $"kubectl annotate kvcluster {cluster} {Kubectl.ManagerFlag} kvoperator.io/recover-",
-            "DataLost" or "UpgradeSnapshotFailed" => $"kubectl kv backups {cluster}",
-            "Sealed" => $"kubectl kv switchover {cluster} --to-context OTHER-SITE",
-            "Replaced" => $"kubectl kv hibernate {cluster}",
-            "QuorumLost" or "QuorumAtRisk" or "MemberDown" or "MemberReplacing" => $"kubectl get pods {pods} -o wide",
-            "PodNotStarting" or "PodUnschedulable" => $"kubectl describe pods {pods}",
-            "PodCrashing" or "PodInitFailing" or "AdoptionDelayed" =>
+            Reasons.RecoveryRefused => $"kubectl annotate kvcluster {cluster} {Kubectl.ManagerFlag} {Names.Recover}-",
+            Reasons.DataLost or Reasons.UpgradeSnapshotFailed => $"kubectl kv backups {cluster}",
+            Reasons.Sealed => $"kubectl kv switchover {cluster} --to-context OTHER-SITE",
+            Reasons.Replaced => $"kubectl kv hibernate {cluster}",
+            Reasons.QuorumLost or Reasons.QuorumAtRisk or Reasons.MemberDown or Reasons.MemberReplacing =>
+                $"kubectl get pods {pods} -o wide",
+            Reasons.PodNotStarting or Reasons.PodUnschedulable => $"kubectl describe pods {pods}",
+            Reasons.PodCrashing or Reasons.PodInitFailing or Reasons.AdoptionDelayed =>
                 $"kubectl logs {pods} --all-containers --prefix --ignore-errors --tail=20",
-            "Corrupt" or "UnexpectedMembers" or "MembersChanged" => $"kubectl kv ctl {cluster} member list",
-            "AccessDenied" => $"kubectl kv ctl {cluster} user list",
-            "NotAllowed" => $"kubectl describe resourcequota,limitrange {scope}",
-            "ForeignObject" => $"kubectl get secrets,services,pods,pvc {scope}",
+            Reasons.Corrupt or Reasons.UnexpectedMembers or Reasons.MembersChanged =>
+                $"kubectl kv ctl {cluster} member list",
+            Reasons.AccessDenied => $"kubectl kv ctl {cluster} user list",
+            Reasons.NotAllowed => $"kubectl describe resourcequota,limitrange {scope}",
+            Reasons.ForeignObject => $"kubectl get secrets,services,pods,pvc {scope}",
             _ => null,
         };
     }
 
     private static bool IsCuredInSpec(string reason) => reason
-        is "InvalidSpec" or "ResumeUncertain" or "CertManagerMissing" or "TlsChangeRefused" or "HibernationBlocked"
-        or "PodImageMissing" or "PodOutOfMemory" or "RolloutStalled" or "UnsupportedVersion" or "UnexpectedVersion"
-        or "StoreFull" or "LowSpace" or "LowMemory" or "CannotGrow" or "CannotShrink"
-        or "RestoreFailed" or "RecoveryFailed" or "SecretMissing" or "ClaimMissing"
-        or "EtcdUnreachable" or "EtcdUntrusted" or "EtcdUnsupported" or "EtcdIsAnother" or "EtcdMismatch";
+        is Reasons.InvalidSpec or Reasons.ResumeUncertain or Reasons.CertManagerMissing or Reasons.TlsChangeRefused
+        or Reasons.HibernationBlocked
+        or Reasons.PodImageMissing or Reasons.PodOutOfMemory or Reasons.RolloutStalled or Reasons.UnsupportedVersion
+        or Reasons.UnexpectedVersion
+        or Reasons.StoreFull or Reasons.LowSpace or Reasons.LowMemory or Reasons.CannotGrow or Reasons.CannotShrink
+        or Reasons.RestoreFailed or Reasons.RecoveryFailed or Reasons.SecretMissing or Reasons.ClaimMissing
+        or Reasons.EtcdUnreachable or Reasons.EtcdUntrusted or Reasons.EtcdUnsupported or Reasons.EtcdIsAnother
+        or Reasons.EtcdMismatch;
 }

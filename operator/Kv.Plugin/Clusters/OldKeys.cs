@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Clusters;
@@ -13,10 +14,12 @@ internal static class OldKeys
         false));
 
     public static bool Lock(ClusterView cluster, JsonNode snapshot) =>
-        snapshot.Items("spec.destination.encryption.recipients").Concat(snapshot.Items("status.recipients")).ToArray()
+        snapshot.Items(SnapshotField.DestinationEncryptionRecipients).Concat(snapshot.Items(SnapshotField.Recipients))
+            .ToArray()
             is [_, ..] keys && keys.All(key => MissingIn(cluster).Contains(key.Text()));
 
     private static IEnumerable<string> MissingIn(ClusterView cluster) =>
-        cluster.Status.Items("snapshots.oldKeys").Concat(cluster.Status.Items("archive.oldKeys"))
-            .Where(key => key.Text("missing") == "true").Select(key => key.Text("recipient")).Distinct();
+        cluster.Status.Items(StatusField.SnapshotsOldKeys).Concat(cluster.Status.Items(StatusField.ArchiveOldKeys))
+            .Where(key => key.Text(OldKeyField.Missing) == "true").Select(key => key.Text(OldKeyField.Recipient))
+            .Distinct();
 }

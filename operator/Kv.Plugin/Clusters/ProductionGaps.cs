@@ -1,4 +1,6 @@
 using System.Text.Json.Nodes;
+using Kv.Operator.Api;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Clusters;
@@ -13,33 +15,36 @@ internal static class ProductionGaps
         JsonNode? spec = cluster.Spec;
         bool Has(string path) => spec.At(path) is not null;
         JsonNode[] destinations =
-            [.. new[] { spec.At("snapshots.destination"), cluster.ArchiveDestination }.OfType<JsonNode>()];
-        bool isSpread = Has("scheduling.affinity")
-            ? Has("scheduling.affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution")
-            : spec.Text("scheduling.nodeSpread") == "Required";
+            [.. new[] { spec.At(SpecField.SnapshotsDestination), cluster.ArchiveDestination }.OfType<JsonNode>()];
+        bool isSpread = Has(SpecField.SchedulingAffinity)
+            ? Has($"{SpecField.SchedulingAffinity}.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution")
+            : spec.Text(SpecField.SchedulingNodeSpread) == nameof(SpreadRule.Required);
         (bool IsSet, string Safeguard)[] safeguards =
         [
-            (spec.Number("replicas") >= 3, "three members (spec.replicas)"),
+            (spec.Number(SpecField.Replicas) >= 3, "three members (spec.replicas)"),
             (isSpread, "a node for each member (spec.scheduling.nodeSpread: Required, which an affinity overrides)"),
-            (Has("resources.limits.memory") && (Has("resources.requests.cpu") || Has("resources.limits.cpu")),
+            (Has($"{SpecField.ResourcesLimits}.memory") &&
+                (Has($"{SpecField.ResourcesRequests}.cpu") || Has($"{SpecField.ResourcesLimits}.cpu")),
                 "a CPU request and a memory limit (spec.resources)"),
             (!RequestsLessMemoryThanItsLimit(spec),
                 "a memory request that equals the limit (spec.resources), against evictions"),
-            (Has("compaction.keepMinutes") || Has("compaction.keepRevisions"),
+            (Has(SpecField.CompactionKeepMinutes) || Has(SpecField.CompactionKeepRevisions),
                 "compaction (spec.compaction), unless a client compacts"),
-            (spec.IsTrue("tls.client.requireClientCertificate") && !spec.IsTrue("tls.client.allowPlainText"),
+            (spec.IsTrue(SpecField.TlsClientRequireClientCertificate) &&
+                !spec.IsTrue(SpecField.TlsClientAllowPlainText),
                 "client certificates (spec.tls.client.requireClientCertificate, without allowPlainText)"),
-            (Has("tls.peer"), "TLS between members (spec.tls.peer)"),
-            (spec.IsTrue("tlsProtection"), "protection of the TLS settings (spec.tlsProtection)"),
-            (spec.IsTrue("auth.enabled"), "authentication (spec.auth.enabled)"),
-            (spec.IsTrue("networkPolicy.enabled"), "a network policy (spec.networkPolicy.enabled)"),
-            (Has("snapshots") && !spec.IsTrue("snapshots.suspend"), "a running snapshot schedule (spec.snapshots)"),
-            (Has("archive"), "the archive (spec.archive)"),
-            (destinations.All(IsBucket) || IsBucket(spec.At("snapshots.copyTo")),
+            (Has(SpecField.TlsPeer), "TLS between members (spec.tls.peer)"),
+            (spec.IsTrue(SpecField.TlsProtection), "protection of the TLS settings (spec.tlsProtection)"),
+            (spec.IsTrue(SpecField.AuthEnabled), "authentication (spec.auth.enabled)"),
+            (spec.IsTrue(SpecField.NetworkPolicyEnabled), "a network policy (spec.networkPolicy.enabled)"),
+            (Has(SpecField.Snapshots) && !spec.IsTrue(SpecField.SnapshotsSuspend),
+                "a running snapshot schedule (spec.snapshots)"),
+            (Has(SpecField.Archive), "the archive (spec.archive)"),
+            (destinations.All(IsBucket) || IsBucket(spec.At(SpecField.SnapshotsCopyTo)),
                 "backups in a bucket, which outlast this Kubernetes cluster (each destination)"),
-            (destinations.All(each => each.At("encryption") is not null),
+            (destinations.All(each => each.At(DestinationField.Encryption) is not null),
                 "encrypted backups (encryption in each destination)"),
-            (spec.IsTrue("deletionProtection"), "deletion protection (spec.deletionProtection)"),
+            (spec.IsTrue(SpecField.DeletionProtection), "deletion protection (spec.deletionProtection)"),
         ];
         return safeguards.Where(each => !each.IsSet).Select(each => each.Safeguard);
     }
@@ -47,11 +52,11 @@ internal static class ProductionGaps
     // A limit without a request is no gap, because Kubernetes then takes the limit as the request.
     private static bool RequestsLessMemoryThanItsLimit(JsonNode? spec)
     {
-        decimal? request = Quantities.AmountOf(spec.Text("resources.requests.memory"));
-        decimal? limit = Quantities.AmountOf(spec.Text("resources.limits.memory"));
+        decimal? request = Quantities.AmountOf(spec.Text($"{SpecField.ResourcesRequests}.memory"));
+        decimal? limit = Quantities.AmountOf(spec.Text($"{SpecField.ResourcesLimits}.memory"));
         return request < limit;
     }
 
     private static bool IsBucket(JsonNode? destination) =>
-        destination is not null && destination.At("persistentVolumeClaim") is null;
+        destination is not null && destination.At(DestinationField.Claim) is null;
 }

@@ -1,4 +1,6 @@
 using System.Text.Json.Nodes;
+using Kv.Operator.Api;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Clusters;
@@ -7,7 +9,7 @@ namespace Kv.Plugin.Clusters;
 internal static class RestorePhases
 {
     public static bool IsAwaitingConfirmation(JsonNode restore) =>
-        restore.Text("status.phase") == "AwaitingConfirmation";
+        restore.Text(RestoreField.Phase) == nameof(RestorePhase.AwaitingConfirmation);
 
-    public static bool HasEnded(JsonNode restore) => restore.At("status.endedAt") is not null;
+    public static bool HasEnded(JsonNode restore) => restore.At(RestoreField.EndedAt) is not null;
 }

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Clusters;
@@ -19,9 +20,10 @@ internal static class SiteHints
     /// source's context.</summary>
     public static string CommandToBeFollowed(ClusterView promoted)
     {
-        JsonNode? old = promoted.Spec.At("standby");
+        JsonNode? old = promoted.Spec.At(SpecField.Standby);
         return $"kubectl kv standby {promoted.Arguments} --to-context=OLD-SITE" + FlagsFor(
-            promoted, old.At("namespace")?.Text() ?? promoted.Namespace, old.At("cluster")?.Text() ?? promoted.Name);
+            promoted, old.At(StandbyField.Namespace)?.Text() ?? promoted.Namespace,
+            old.At(StandbyField.Cluster)?.Text() ?? promoted.Name);
     }
 
     /// <summary>The same command for a replaced cluster, which does not know where its successor runs.</summary>

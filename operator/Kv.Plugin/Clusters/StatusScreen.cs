@@ -1,4 +1,6 @@
 using System.Text.Json.Nodes;
+using Kv.Operator.Api;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
 
@@ -7,7 +9,7 @@ namespace Kv.Plugin.Clusters;
 /// <summary>Shows a cluster's state, members and backups.</summary>
 internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeOffset now)
 {
-    private bool IsDown => cluster.Says("Available", "False");
+    private bool IsDown => cluster.Says(ConditionTypes.Available, "False");
 
     /// <param name="pods">Null if the user may not list pods. The same applies to <paramref name="snapshots"/>.</param>
     /// <returns>Whether the cluster is free of faults.</returns>
@@ -16,17 +18,17 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         var present = new MemberPods(cluster, pods);
         IReadOnlyList<Finding> findings = Diagnosis.Of(cluster, present, now);
         bool isWell = !findings.Any(each => each.IsFault);
-        long members = Math.Max(cluster.Spec.Number("replicas") ?? 0, cluster.Members.Length);
+        long members = Math.Max(cluster.Spec.Number(SpecField.Replicas) ?? 0, cluster.Members.Length);
         bool isOutdated = findings.Any(each => each.Reason is Diagnosis.StaleStatus or Diagnosis.PodsNotReady);
-        string phase = isOutdated ? "Unknown" : cluster.Status.At("phase")?.Text() ?? "Unknown";
+        string phase = isOutdated ? "Unknown" : cluster.Status.At(StatusField.Phase)?.Text() ?? "Unknown";
         screen.Line(
             $"{cluster.Namespace}/{cluster.Name}: {phase}, {present.ReadyCount} of {members} ready",
             !isWell ? Tone.Bad : Diagnosis.DoubtsBackups(cluster) ? Tone.Warning : Tone.Good);
         bool isOldSource = cluster is { IsAsleep: true, IsReplaced: true };
-        string doing = isOldSource ? cluster.HibernationNotice : cluster.Status.Text("message");
+        string doing = isOldSource ? cluster.HibernationNotice : cluster.Status.Text(StatusField.Message);
 
         // The message of a ready cluster calls it healthy, which a fault that only the plugin lists would contradict.
-        bool isContradicted = isOutdated || (!isWell && cluster.Says("Ready"));
+        bool isContradicted = isOutdated || (!isWell && cluster.Says(ConditionTypes.Ready));
         if (!isContradicted && findings.All(each => each.Message != doing))
             screen.Line(doing);
         if (isWell && Diagnosis.DoubtsBackups(cluster) && findings.Count > 0)
@@ -52,44 +54,48 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         cluster.Members.Select(member => (
             new[]
             {
-                member.Text("name"), member.Text("role"), HealthOf(member, pods),
-                IsDown ? Screen.Count(member.Number("raftIndex"))
-                : member.Number("lag") is { } lag ? Screen.Count(lag) : member.IsTrue("healthy") ? "none" : "-",
-                Screen.Bytes(member.Number("dbSize")), pods.StateOf(member), member.Text("node"), member.Text("zone"),
+                member.Text(MemberField.Name), member.Text(MemberField.Role), HealthOf(member, pods),
+                IsDown ? Screen.Count(member.Number(MemberField.RaftIndex))
+                : member.Number(MemberField.Lag) is { } lag ? Screen.Count(lag) : member.IsTrue(MemberField.Healthy)
+                ? "none" : "-",
+                Screen.Bytes(member.Number(MemberField.DbSize)), pods.StateOf(member), member.Text(MemberField.Node),
+                member.Text(MemberField.Zone),
             },
             HealthOf(member, pods) is "ok" or "asleep" or "joining" or "leaving" ? Tone.Plain : Tone.Bad)));
 
     public void WriteBackups(JsonNode? snapshots)
     {
         JsonNode? last = Array.Find(cluster.SnapshotsIn(snapshots), ClusterView.IsGood);
-        string next = cluster.Status.Time("snapshots.nextRun") is { } due ? $"; next in {Screen.Age(due - now)}" : "";
+        string next = cluster.Status.Time(StatusField.SnapshotsNextRun) is { } due
+            ? $"; next in {Screen.Age(due - now)}" : "";
         screen.Fact("Snapshot", (snapshots, last) switch
         {
             (null, _) => "unknown, because the KvSnapshots cannot be read",
             (_, null) => $"none{next}",
-            _ => $"{last.Name()}, {Screen.Age(now - last.Time("status.completedAt"))} ago, revision " +
-                $"{last.Text("status.revision")}{next}",
+            _ => $"{last.Name()}, {Screen.Age(now - last.Time(SnapshotField.CompletedAt))} ago, revision " +
+                $"{last.Text(SnapshotField.Revision)}{next}",
         });
-        JsonNode? archive = cluster.Status.At("archive");
-        screen.Fact("Restorable", archive.At("until") is not null
+        JsonNode? archive = cluster.Status.At(StatusField.Archive);
+        screen.Fact("Restorable", archive.At(TimelineField.Until) is not null
             ? WindowOf(archive)
-            : cluster.Spec.At("archive") is null ? "only snapshots; spec.archive is not set" : "not reported yet");
-        foreach (JsonNode timeline in archive.Items("earlierTimelines").Reverse())
+            : cluster.Spec.At(SpecField.Archive) is null ? "only snapshots; spec.archive is not set"
+            : "not reported yet");
+        foreach (JsonNode timeline in cluster.Status.Items(StatusField.ArchiveEarlierTimelines).Reverse())
             screen.Fact("", WindowOf(timeline));
         WriteOldVolumes();
     }
 
     public void WriteOldVolumes()
     {
-        foreach (var volumes in cluster.Status.Items("oldVolumes").GroupBy(each => each.Number("recovery")))
+        foreach (var volumes in cluster.Status.Items(StatusField.OldVolumes)
+            .GroupBy(each => each.Number(OldVolumeField.Recovery)))
         {
             string way = MayReturnTo(volumes.Key)
                 ? $" To return to them, run kubectl kv restore {cluster.Arguments} --old-volumes {volumes.Key}"
                 : "";
-            screen.Fact(
-                "Set aside",
-                $"{string.Join(", ", volumes.Select(each => each.Text("name")))} " +
-                $"({Screen.Bytes(volumes.Sum(each => each.Number("size")))}), kept until you delete them.{way}");
+            string names = string.Join(", ", volumes.Select(each => each.Text(OldVolumeField.Name)));
+            string size = Screen.Bytes(volumes.Sum(each => each.Number(OldVolumeField.Size)));
+            screen.Fact("Set aside", $"{names} ({size}), kept until you delete them.{way}");
         }
     }
 
@@ -100,34 +106,47 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
             return false;
 
         // A site that was promoted again still has the volumes of its time as the old source.
-        bool wasSource = (cluster.Status.At("setAside") ?? cluster.Spec.At("standby.setAside")) is not null;
-        return wasSource ? recovery == cluster.Status.Number("lastRecovery.number") : recovery > 0;
+        bool wasSource =
+            (cluster.Status.At(StatusField.SetAside) ?? cluster.Spec.At(SpecField.StandbySetAside)) is not null;
+        return wasSource ? recovery == cluster.Status.Number(StatusField.LastRecoveryNumber) : recovery > 0;
     }
 
     private static string WindowOf(JsonNode? timeline)
     {
-        string name = $"timeline {timeline.Text("timeline")}";
-        string revisions = $"revisions {timeline.Text("fromRevision")} to {timeline.Text("untilRevision")}";
-        if (timeline.Time("from") is { } from)
-            return $"{Screen.Moment(from)} to {Screen.Moment(timeline.Time("until"))} ({revisions}), {name}";
-        return timeline.At("fromRevision") is null ? $"no moment of {name}" : $"{revisions}, {name}";
+        string name = $"timeline {timeline.Text(TimelineField.Timeline)}";
+        string revisions =
+            $"revisions {timeline.Text(TimelineField.FromRevision)} to {timeline.Text(TimelineField.UntilRevision)}";
+        string until = Screen.Moment(timeline.Time(TimelineField.Until));
+        if (timeline.Time(TimelineField.From) is { } from)
+            return $"{Screen.Moment(from)} to {until} ({revisions}), {name}";
+        return timeline.At(TimelineField.FromRevision) is null ? $"no moment of {name}" : $"{revisions}, {name}";
     }
 
     private void WriteFacts()
     {
         JsonNode? status = cluster.Status;
-        if (status.Time("observedAt") is { } observed)
+        if (status.Time(StatusField.ObservedAt) is { } observed)
             screen.Fact("Observed", $"{Screen.Age(now - observed)} ago; the operator renews this every 5m");
-        if (status.Time("standby.asOf") is { } asOf && status.At("clusterId") is null)
-            screen.Fact("Replayed", $"revision {status.Text("standby.revision")}, as of {Screen.Age(now - asOf)} ago");
-        string release = status.Text("release") is { Length: > 0 } text ? $", release {text}" : "";
-        screen.Fact("Version", status.Text("version") is { Length: > 0 } version ? $"etcd {version}{release}" : "-");
-        if (status.At("tls") is { } tls)
-            screen.Fact("Ports", $"client {tls.Text("client.mode")}, peer {tls.Text("peer.mode")}");
-        if (cluster.Members.Min(member => member.Time("checkedAt")) is not { } oldest)
+        if (status.Time(StatusField.StandbyAsOf) is { } asOf && status.At(StatusField.ClusterId) is null)
+        {
+            screen.Fact(
+                "Replayed", $"revision {status.Text(StatusField.StandbyRevision)}, as of {Screen.Age(now - asOf)} ago");
+        }
+
+        string release = status.Text(StatusField.Release) is { Length: > 0 } text ? $", release {text}" : "";
+        screen.Fact(
+            "Version", status.Text(StatusField.Version) is { Length: > 0 } version ? $"etcd {version}{release}" : "-");
+        if (status.At(StatusField.Tls) is not null)
+        {
+            string client = status.Text(StatusField.TlsClientMode);
+            screen.Fact("Ports", $"client {client}, peer {status.Text(StatusField.TlsPeerMode)}");
+        }
+
+        if (cluster.Members.Min(member => member.Time(MemberField.CheckedAt)) is not { } oldest)
             return;
         string pending = string.Join(
-            ", ", cluster.Members.Where(each => each.Time("checkedAt") is null).Select(each => each.Text("name")));
+            ", ", cluster.Members.Where(each => each.Time(MemberField.CheckedAt) is null)
+                .Select(each => each.Text(MemberField.Name)));
         screen.Fact(
             "Data check",
             $"passed {Screen.Age(now - oldest)} ago{(pending.Length > 0 ? $"; not yet on {pending}" : "")}");
@@ -161,10 +180,11 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
     private string HealthOf(JsonNode member, MemberPods pods) => member switch
     {
         _ when cluster.IsAsleep => "asleep",
-        _ when member.Items("alarms") is [var alarm, ..] => alarm.Text(),
+        _ when member.Items(MemberField.Alarms) is [var alarm, ..] => alarm.Text(),
         _ when pods.Contradicts(member) => "down",
-        _ when member.IsTrue("healthy") => "ok",
-        _ when member.Text("phase") is "Joining" or "Leaving" => member.Text("phase").ToLowerInvariant(),
-        _ => member.Time("silentSince") is { } since ? $"down {Screen.Age(now - since)}" : "down",
+        _ when member.IsTrue(MemberField.Healthy) => "ok",
+        _ when member.Text(MemberField.Phase) is MemberPhases.Joining or MemberPhases.Leaving =>
+            member.Text(MemberField.Phase).ToLowerInvariant(),
+        _ => member.Time(MemberField.SilentSince) is { } since ? $"down {Screen.Age(now - since)}" : "down",
     };
 }

@@ -1,7 +1,9 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using Kv.Operator.Api;
 using Kv.Operator.Resources.ToolPods;
 using Kv.Plugin.Clusters;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
 using static Kv.Plugin.Commands.Invocation;
@@ -47,7 +49,7 @@ internal static class AcceptCommand
         ClusterChange always = run.Change with { Kubectl = run.Kubectl with { Interrupted = default } };
         try
         {
-            await run.Change.PatchAsync(JsonPaths.Nest("spec.paused", true));
+            await run.Change.PatchAsync(JsonPaths.Nest(ClusterField.Paused, true));
             await run.Change.FollowAsync(each => each.IsObserved);
             await run.Kubectl.RunAsync("delete", $"pod/{member}", "--ignore-not-found");
             string said = await AcceptAsync(run, always.Kubectl, PodLike(pod, cluster, run.Of(LogOnly)));
@@ -56,7 +58,7 @@ internal static class AcceptCommand
         }
         finally
         {
-            await always.PatchAsync(JsonPaths.Nest("spec.paused", false));
+            await always.PatchAsync(JsonPaths.Nest(ClusterField.Paused, false));
         }
 
         run.Screen.Line($"{member} starts again. To follow it, run kubectl kv status {cluster.Arguments}", Tone.Good);
@@ -122,8 +124,11 @@ internal static class AcceptCommand
 
         // Variables, because an earlier release would refuse the flags.
         Set("KV_WAL_DIR", ValueOf("--wal-dir="));
-        if (Array.Find(cluster.Members, each => each.Text("name") == member.Name()).Text("id") is { Length: > 0 } id)
-            Set("KV_IDS", $"{cluster.Status.Text("clusterId")}/{id}");
+        if (Array.Find(cluster.Members, each => each.Text(MemberField.Name) == member.Name())
+            .Text(MemberField.Id) is { Length: > 0 } id)
+        {
+            Set("KV_IDS", $"{cluster.Status.Text(StatusField.ClusterId)}/{id}");
+        }
 
         foreach (string field in (string[])["startupProbe", "livenessProbe", "readinessProbe", "ports"])
             node.Remove(field);
@@ -133,9 +138,9 @@ internal static class AcceptCommand
 
         // Policies may require the other labels. With these, Services and the operator would take it for a member.
         JsonObject labels = member.At("metadata.labels")!.DeepClone().AsObject();
-        labels["app.kubernetes.io/name"] = "kv-accept";
-        foreach (string name in (string[])["cluster", "member", "serving"])
-            labels.Remove($"kvoperator.io/{name}");
+        labels[Names.AppName] = "kv-accept";
+        foreach (string name in (string[])[Names.Cluster, Names.Member, Names.Serving])
+            labels.Remove(name);
         var pod = new JsonObject
         {
             ["apiVersion"] = "v1",

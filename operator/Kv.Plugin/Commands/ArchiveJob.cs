@@ -1,7 +1,9 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
+using Kv.Operator.Api;
 using Kv.Operator.Resources.ToolPods;
 using Kv.Plugin.Clusters;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Sites;
 
@@ -39,7 +41,8 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
 
     // The room for the replayed database, by the operator's rule for a trial restore. Up to WantedBytes, none is
     // requested.
-    private long _scratchBytes = ((cluster.Members.Max(each => each.Number("dbSize")) ?? 0) / 4 * 5) + (256L << 20);
+    private long _scratchBytes =
+        ((cluster.Members.Max(each => each.Number(MemberField.DbSize)) ?? 0) / 4 * 5) + (256L << 20);
 
     public string Command => command;
 
@@ -51,7 +54,7 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
     public static async Task<ArchiveJob> PrepareAsync(Invocation run, string command, SourceArchive? other = null)
     {
         ClusterView cluster = await run.Change.ReadAsync();
-        JsonNode archiver = (await run.Kubectl.GetAsync("pods", $"-lkvoperator.io/archiver={run.Name}")).Items("items")
+        JsonNode archiver = (await run.Kubectl.GetAsync("pods", $"-l{Names.Archiver}={run.Name}")).Items("items")
             .MaxBy(each => each.Time("metadata.creationTimestamp")) ??
             throw new PluginException($"{run.Name} has no archiver. This needs spec.archive, and a running cluster");
         other?.ApplyTo(archiver, ArchiverIn(archiver.At("spec")));
@@ -68,7 +71,7 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
     private async Task ChooseMemoryAsync()
     {
         JsonNode container = ArchiverIn(archiver.At("spec"));
-        if (cluster.Spec.At("archive.resources") is not null || container.At("resources.limits") is null)
+        if (cluster.Spec.At(SpecField.ArchiveResources) is not null || container.At("resources.limits") is null)
             return;
         decimal? request = Quantities.AmountOf(container.Text("resources.requests.memory"));
         JsonNode[] ranges = (await run.Kubectl.FindAsync("limitranges")).Items("items");
@@ -93,10 +96,10 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
         // Admission webhooks inject their containers again. The pod stays on the archiver's node only if the archive is
         // on a claim, because a ReadWriteOnce volume can be shared only within one node.
         pod.Remove("initContainers");
-        if (cluster.ArchiveDestination.At("persistentVolumeClaim") is null)
+        if (cluster.ArchiveDestination.At(DestinationField.Claim) is null)
             pod.Remove("nodeName");
         JsonObject labels = archiver.At("metadata.labels")!.DeepClone().AsObject();
-        labels.Remove("kvoperator.io/archiver");
+        labels.Remove(Names.Archiver);
         JsonObject metadata = JsonPaths.Nest("labels", labels);
         var template = new JsonObject { ["metadata"] = metadata, ["spec"] = pod };
         ToolPodRules.Apply(template, cluster.PodAnnotations());

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Kv.Plugin.Clusters;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Primitives;
 
@@ -50,12 +51,12 @@ internal sealed record ArchiveMoment(string? Time, long? Revision, string? Delet
     /// <summary>The value of <c>spec.bootstrap.fromSnapshot.archive</c>. The API server drops nulls.</summary>
     public JsonObject Of(ClusterView cluster) => new()
     {
-        ["cluster"] = cluster.Name,
-        ["destination"] = cluster.ArchiveDestination!.DeepClone(),
-        ["time"] = Time,
-        ["revision"] = Revision,
-        ["beforeDeletionOf"] = DeletedKey,
-        ["timeline"] = Timeline,
+        [MomentField.Cluster] = cluster.Name,
+        [MomentField.Destination] = cluster.ArchiveDestination!.DeepClone(),
+        [MomentField.Time] = Time,
+        [MomentField.Revision] = Revision,
+        [MomentField.BeforeDeletionOf] = DeletedKey,
+        [MomentField.Timeline] = Timeline,
     };
 
     private static string TextOf(DateTimeOffset time) =>

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Sites;
 
 namespace Kv.Plugin.Commands;
@@ -8,11 +9,11 @@ internal static class BucketOptions
 {
     private static readonly Dictionary<string, Option<string?>> Fields = new()
     {
-        ["bucket"] = Invocation.Text("--bucket", "the new site's own bucket; in Azure, ACCOUNT/CONTAINER"),
-        ["endpoint"] = Invocation.Text("--endpoint", "that bucket's endpoint; default: the source's"),
-        ["region"] = Invocation.Text("--region", "that bucket's region in S3; default: the source's"),
-        ["kmsKeyId"] = Invocation.Text("--kms-key", "that bucket's KMS key in S3; default: the source's"),
-        ["credentialsSecret"] =
+        [StoreField.Bucket] = Invocation.Text("--bucket", "the new site's own bucket; in Azure, ACCOUNT/CONTAINER"),
+        [StoreField.Endpoint] = Invocation.Text("--endpoint", "that bucket's endpoint; default: the source's"),
+        [StoreField.Region] = Invocation.Text("--region", "that bucket's region in S3; default: the source's"),
+        [StoreField.KmsKeyId] = Invocation.Text("--kms-key", "that bucket's KMS key in S3; default: the source's"),
+        [StoreField.CredentialsSecret] =
             Invocation.Text("--credentials-secret", "the new site's Secret for that bucket; default: the source's"),
     };
 

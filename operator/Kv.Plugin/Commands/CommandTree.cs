@@ -3,6 +3,7 @@ using System.CommandLine.Help;
 using System.Text.Json.Nodes;
 using Grpc.Core;
 using Kv.Plugin.Clusters;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Commands;
@@ -96,10 +97,14 @@ internal sealed class CommandTree
         JsonNode[] items = (await kubectl.FindAsync(
             wantsSnapshot ? ClusterView.Snapshots : ClusterView.Resource, "--request-timeout=3s")).Items("items");
         if (wantsSnapshot || name is null)
-            return items.Where(each => name is null || each.Text("spec.cluster") == name).Select(each => each.Name());
+        {
+            return items.Where(each => name is null || each.Text(SnapshotField.Cluster) == name)
+                .Select(each => each.Name());
+        }
+
         return before[^1] is "--member" or "--survivor" || parsed.CommandResult.Command.Name == "move-leader"
-            ? items.Where(each => each.Name() == name).SelectMany(each => each.Items("status.members"))
-                .Select(member => member.Text("name"))
+            ? items.Where(each => each.Name() == name).SelectMany(each => each.Items(ClusterField.Members))
+                .Select(member => member.Text(MemberField.Name))
             : [];
     }
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Kv.Plugin.Clusters;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
 using Kv.Plugin.Sites;
@@ -54,7 +55,7 @@ internal static class LostWritesCommand
         // A replaced cluster may have been promoted itself once, and still have that spec.standby.
         if (cluster.IsReplaced && cluster.ArchiveDestination is not null)
             return SourceArchive.WrittenBy(cluster);
-        return cluster.Spec.At("standby") is not null
+        return cluster.Spec.At(SpecField.Standby) is not null
             ? SourceArchive.FollowedBy(cluster)
             : throw new PluginException(
                 $"{cluster.Arguments} has no spec.standby, which names the old source's archive. If this is the " +
@@ -64,9 +65,9 @@ internal static class LostWritesCommand
     /// <summary>The mark has the revision of the promotion. Until it is set, the status has that.</summary>
     private static IEnumerable<string> PointOf(Invocation run, ClusterView cluster)
     {
-        string known = cluster.IsReplaced ? cluster.Id : cluster.Status.Text("standby.sourceId");
+        string known = cluster.IsReplaced ? cluster.Id : cluster.Status.Text(StatusField.StandbySourceId);
         string id = run.Of(Source) ?? known;
-        string unmarked = id == known && !cluster.IsReplaced ? cluster.Status.Text("standby.revision") : "";
+        string unmarked = id == known && !cluster.IsReplaced ? cluster.Status.Text(StatusField.StandbyRevision) : "";
         string[] flags = [$"--cluster-id={id}", $"--after-revision={run.Of(After) ?? unmarked}"];
         return flags.Where(flag => !flag.EndsWith('='));
     }

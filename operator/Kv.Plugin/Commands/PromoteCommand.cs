@@ -1,5 +1,7 @@
 using System.CommandLine;
+using Kv.Operator.Api;
 using Kv.Plugin.Clusters;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
 using Kv.Plugin.Sites;
@@ -28,7 +30,8 @@ internal static class PromoteCommand
         if (run.Of(Force) == run.Of(Drill))
             throw new PluginException("pass --force or --drill. If the source runs, use kubectl kv switchover");
         RequireUnpromoted(await run.Change.ReadAsync());
-        await RestoreInPlace.RunAsync(run, Switchovers.Origin(run.Of(Force) ? "Forced" : "Drill"), newRevision: null);
+        string mode = run.Of(Force) ? nameof(PromotionMode.Forced) : nameof(PromotionMode.Drill);
+        await RestoreInPlace.RunAsync(run, Switchovers.Origin(mode), newRevision: null);
         if (run.Of(Force))
             await ShowNextStepsAsync(run.Screen, run.Change);
         else
@@ -39,11 +42,11 @@ internal static class PromoteCommand
     private static void RequireUnpromoted(ClusterView cluster)
     {
         string status = $"kubectl kv status {cluster.Arguments}";
-        if (cluster.Id == "" && cluster.Status.At("recovery") is not null)
+        if (cluster.Id == "" && cluster.Status.At(StatusField.Recovery) is not null)
             throw new PluginException($"a promotion or restore is under way, and goes on by itself. Run {status}");
         if (cluster.Id == "")
             return;
-        throw new PluginException(cluster.Spec.At("standby") is null || cluster.IsOutOfService
+        throw new PluginException(cluster.Spec.At(SpecField.Standby) is null || cluster.IsOutOfService
             ? $"{cluster.Arguments} is not a standby. Name the other site"
             : $"{cluster.Name} is not a standby, because it has been promoted already. Run {status}");
     }
@@ -52,11 +55,12 @@ internal static class PromoteCommand
     {
         screen.Line($"Move the clients to {change.Name}. They must read everything again.", Tone.Strong);
         await change.HappensWithinAsync(
-            MarkMax, each => each.Condition("SourceNotified").Text("status") is "True" or "False");
+            MarkMax, each => each.Condition(ConditionTypes.SourceNotified).Text("status") is "True" or "False");
         ClusterView promoted = await change.ReadAsync();
-        if (promoted.Says("SourceNotified"))
+        if (promoted.Says(ConditionTypes.SourceNotified))
         {
-            screen.Line(promoted.Condition("SourceNotified").Text("message")); // It says if the mark only warns.
+            screen.Line(
+                promoted.Condition(ConditionTypes.SourceNotified).Text("message")); // It says if the mark only warns.
         }
         else
         {

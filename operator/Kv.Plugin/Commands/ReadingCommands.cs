@@ -1,7 +1,9 @@
 using System.CommandLine;
 using System.IO.Compression;
 using System.Text.Json.Nodes;
+using Kv.Operator.Api;
 using Kv.Plugin.Clusters;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Reports;
 using Kv.Plugin.Screens;
@@ -68,12 +70,12 @@ internal static class ReadingCommands
             snapshots.Select(each => (
                 new[]
                 {
-                    each.Name(), each.Text("status.phase") + (OldKeys.Lock(cluster, each) ? ",NoKey" : ""),
-                    Screen.Age(now - (each.Time("status.completedAt") ?? each.Time("metadata.creationTimestamp"))),
-                    each.Text("status.revision"), Screen.Bytes(each.Number("status.size")),
-                    each.Text(ClusterView.IsGood(each) ? "status.location" : "status.message"),
+                    each.Name(), each.Text(SnapshotField.Phase) + (OldKeys.Lock(cluster, each) ? ",NoKey" : ""),
+                    Screen.Age(now - (each.Time(SnapshotField.CompletedAt) ?? each.Time("metadata.creationTimestamp"))),
+                    each.Text(SnapshotField.Revision), Screen.Bytes(each.Number(SnapshotField.Size)),
+                    each.Text(ClusterView.IsGood(each) ? SnapshotField.Location : SnapshotField.Message),
                 },
-                each.Text("status.phase") == "Failed" ? Tone.Bad : Tone.Plain)));
+                each.Text(SnapshotField.Phase) == SnapshotPhases.Failed ? Tone.Bad : Tone.Plain)));
         return 0;
     }
 

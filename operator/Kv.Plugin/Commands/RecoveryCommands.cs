@@ -1,7 +1,9 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Kv.Operator.Api;
 using Kv.Plugin.Clusters;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
 using static Kv.Plugin.Commands.Invocation;
@@ -15,7 +17,10 @@ internal static class RecoveryCommands
     /// <summary>Spec fields that --into omits. They would make the new cluster share backups or names with the
     /// original, or keep it from starting.</summary>
     private static readonly string[] NotCopied =
-        ["bootstrap", "snapshots", "archive", "upgrade", "clientService", "hibernated", "paused", "deletionProtection"];
+    [
+        SpecField.Bootstrap, SpecField.Snapshots, SpecField.Archive, SpecField.Upgrade, SpecField.ClientService,
+        SpecField.Hibernated, SpecField.Paused, SpecField.DeletionProtection,
+    ];
 
     private static readonly Option<string?> Snapshot = Text("--snapshot", "the KvSnapshot to restore");
     private static readonly Option<string?> Survivor = Text("--survivor", "the member whose data is kept");
@@ -73,23 +78,23 @@ internal static class RecoveryCommands
         if (old is not null && asOf is not null)
             throw new PluginException("--old-volumes reads no bucket, so it cannot be combined with --bucket-as-of");
         ClusterView cluster = await (run.Of(Into) is null ? run.Change.ReadUnpausedAsync() : run.Change.ReadAsync());
-        if (moment is not null && cluster.Spec.At("archive") is null)
+        if (moment is not null && cluster.Spec.At(SpecField.Archive) is null)
             throw new PluginException($"{run.Name} has no spec.archive. If it has a snapshot, name it with --snapshot");
         JsonNode? source = snapshot is null ? null : await run.Kubectl.GetAsync($"{ClusterView.Snapshots}/{snapshot}");
-        if (source is not null && source.Text("status.phase") != "Done")
-            throw new PluginException($"the snapshot {snapshot} is not verified: {source.Text("status.message")}");
+        if (source is not null && source.Text(SnapshotField.Phase) != SnapshotPhases.Done)
+            throw new PluginException($"the snapshot {snapshot} is not verified: {source.Text(SnapshotField.Message)}");
         if (source is not null && !ClusterView.IsGood(source))
-            run.Screen.Line(source.Text("status.message"), Tone.Warning);
+            run.Screen.Line(source.Text(SnapshotField.Message), Tone.Warning);
         if (run.Of(Into) is { } copy)
             return await CopyAsync(run, cluster, copy, moment, source, asOf);
         JsonObject? point = moment?.Of(cluster);
-        point?.Remove("cluster");
-        point?.Remove("destination");
-        JsonObject from = point is not null ? JsonPaths.Nest("archive", point)
-            : snapshot is not null ? JsonPaths.Nest("snapshot.name", snapshot)
-            : JsonPaths.Nest("oldVolumes.recovery", old);
+        point?.Remove(MomentField.Cluster);
+        point?.Remove(MomentField.Destination);
+        JsonObject from = point is not null ? JsonPaths.Nest(OriginField.Archive, point)
+            : snapshot is not null ? JsonPaths.Nest(OriginField.SnapshotName, snapshot)
+            : JsonPaths.Nest(OriginField.OldVolumesRecovery, old);
         if (asOf is not null)
-            from["bucketAsOf"] = asOf;
+            from[OriginField.BucketAsOf] = asOf;
         return await RestoreInPlace.RunAsync(run, from, run.Of(NewRevision));
     }
 
@@ -105,7 +110,7 @@ internal static class RecoveryCommands
         if (await kubectl.FindAsync($"{ClusterView.Resource}/{name}") is not null)
             throw new PluginException($"the cluster {name} already exists. Give --into another name");
         JsonNode? claims =
-            await kubectl.FindAsync("pvc", $"--selector=kvoperator.io/cluster={name},!kvoperator.io/retained");
+            await kubectl.FindAsync("pvc", $"--selector={Names.Cluster}={name},!{Names.Retained}");
         if (Array.Find(claims.Items("items"), each => each.At("metadata.deletionTimestamp") is null) is { } claim)
         {
             throw new PluginException(
@@ -119,33 +124,38 @@ internal static class RecoveryCommands
         await RefuseLeftVolumesAsync(run.Kubectl, name);
         JsonObject spec = cluster.Spec!.DeepClone().AsObject();
         Array.ForEach(NotCopied, field => spec.Remove(field));
-        spec["storage"]!.AsObject().Remove("resumeFrom");
+        spec.RemoveAt(SpecField.StorageResumeFrom);
         JsonObject source = moment is null
-            ? JsonPaths.Nest("name", snapshot.Name())
-            : JsonPaths.Nest("archive", moment.Of(cluster));
-        if ((snapshot.At("spec.destination") ?? cluster.ArchiveDestination).At("encryption") is not null)
-            source["identitySecret"] = cluster.IdentitySecret;
+            ? JsonPaths.Nest(SourceField.Name, snapshot.Name())
+            : JsonPaths.Nest(SourceField.Archive, moment.Of(cluster));
+        if ((snapshot.At(SnapshotField.Destination) ?? cluster.ArchiveDestination)
+            .At(DestinationField.Encryption) is not null)
+        {
+            source[SourceField.IdentitySecret] = cluster.IdentitySecret;
+        }
+
         if (asOf is not null)
-            source["bucketAsOf"] = asOf;
+            source[SourceField.BucketAsOf] = asOf;
         if (run.Of(NewRevision) is { } revision)
         {
-            source["newRevision"] = revision;
+            source[SourceField.NewRevision] = revision;
             run.Screen.Line(
                 $"For clients that move to {name}, the revision may go back to {revision}. Restart them.", Tone.Bad);
         }
 
-        spec["bootstrap"] = JsonPaths.Nest("fromSnapshot", source);
+        spec.SetAt(SpecField.BootstrapFromSnapshot, source);
         await run.Kubectl.CreateAsync(new JsonObject
         {
-            ["apiVersion"] = "kvoperator.io/v1",
-            ["kind"] = "KvCluster",
+            ["apiVersion"] = ResourceKinds.ApiVersion,
+            ["kind"] = ResourceKinds.Cluster,
             ["metadata"] = JsonPaths.Nest("name", name),
             ["spec"] = spec,
         });
         ClusterView copy = await (run.Change with { Name = name }).FollowAsync(each =>
-            each.Says("Ready") || each.Says("Stalled") || each.Condition("Degraded").Text("reason") == "RestoreFailed");
-        if (!copy.Says("Ready"))
-            throw new PluginException(copy.Status.Text("message"));
+            each.Says(ConditionTypes.Ready) || each.Says(ConditionTypes.Stalled) ||
+            each.Condition(ConditionTypes.Degraded).Text("reason") == Reasons.RestoreFailed);
+        if (!copy.Says(ConditionTypes.Ready))
+            throw new PluginException(copy.Status.Text(StatusField.Message));
         run.Screen.Line($"{name} is ready. It has no backups of its own yet.", Tone.Good);
         return 0;
     }
@@ -153,12 +163,12 @@ internal static class RecoveryCommands
     private static async Task<int> RecoverAsync(Invocation run)
     {
         ClusterView cluster = await run.Change.ReadUnpausedAsync();
-        if (cluster.Condition("Available").Text("reason") is not ("QuorumLost" or "DataLost"))
+        if (cluster.Condition(ConditionTypes.Available).Text("reason") is not (Reasons.QuorumLost or Reasons.DataLost))
             throw new PluginException($"{run.Name} has not lost its quorum, so there is nothing to recover");
-        run.Screen.Line(cluster.Condition("Available").Text("message"));
+        run.Screen.Line(cluster.Condition(ConditionTypes.Available).Text("message"));
         new StatusScreen(run.Screen, cluster, DateTimeOffset.UtcNow).WriteMembers(
             await run.Kubectl.FindAsync("pods", $"--selector={ClusterView.PodsOf(run.Name)}"));
         return await RestoreInPlace.RunAsync(
-            run, JsonPaths.Nest("survivor.member", run.Of(Survivor)), run.Of(NewRevision));
+            run, JsonPaths.Nest(OriginField.SurvivorMember, run.Of(Survivor)), run.Of(NewRevision));
     }
 }

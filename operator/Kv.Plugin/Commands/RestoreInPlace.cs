@@ -1,5 +1,7 @@
 using System.Text.Json.Nodes;
+using Kv.Operator.Api;
 using Kv.Plugin.Clusters;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
 using static Kv.Plugin.Clusters.RestorePhases;
@@ -16,12 +18,12 @@ internal static class RestoreInPlace
         JsonNode created = await BeginAsync(run.Change, from, newRevision);
         string entity = $"{ClusterView.Restores}/{created.Name()}";
         string withdrawal = $"kubectl delete kvr {created.Name()} -n {created.Text("metadata.namespace")}";
-        if ((from["survivor"] ?? from["standby"]) is null)
+        if ((from[OriginField.Survivor] ?? from[OriginField.Standby]) is null)
             run.Screen.Line($"Until the restored cluster serves, {withdrawal} withdraws it.");
-        JsonNode restore = await run.Change.FollowAsync(entity, HasEnded, "status.message");
-        if (restore.Text("status.phase") != "Done")
-            throw new PluginException(restore.Text("status.message"));
-        run.Screen.Line(restore.Text("status.message"), Tone.Strong);
+        JsonNode restore = await run.Change.FollowAsync(entity, HasEnded, RestoreField.Message);
+        if (restore.Text(RestoreField.Phase) != nameof(RestorePhase.Done))
+            throw new PluginException(restore.Text(RestoreField.Message));
+        run.Screen.Line(restore.Text(RestoreField.Message), Tone.Strong);
         ClusterView cluster = await run.Change.FollowAsync(each => each.IsUp || each.IsAsleep);
         new StatusScreen(run.Screen, cluster, DateTimeOffset.UtcNow).WriteOldVolumes();
         run.Screen.Line($"{run.Name} is {(cluster.IsAsleep ? "restored, and hibernates" : "ready")}.", Tone.Good);
@@ -31,19 +33,19 @@ internal static class RestoreInPlace
     /// <summary>Creates the KvRestore, and confirms its plan if the user agrees.</summary>
     public static async Task<JsonNode> BeginAsync(ClusterChange change, JsonObject from, long? newRevision)
     {
-        var spec = new JsonObject { ["cluster"] = change.Name, ["from"] = from };
+        var spec = new JsonObject { [RestoreSpecField.Cluster] = change.Name, [RestoreSpecField.From] = from };
         if (newRevision is not null)
-            spec["newRevision"] = newRevision; // An earlier CRD rejects the field even if it is null.
+            spec[RestoreSpecField.NewRevision] = newRevision; // An earlier CRD rejects the field even if it is null.
         JsonNode created = await change.Kubectl.CreateAsync(new JsonObject
         {
-            ["apiVersion"] = "kvoperator.io/v1",
-            ["kind"] = "KvRestore",
+            ["apiVersion"] = ResourceKinds.ApiVersion,
+            ["kind"] = ResourceKinds.Restore,
             ["metadata"] = JsonPaths.Nest("generateName", $"{change.Name}-"),
             ["spec"] = spec,
         });
         string entity = $"{ClusterView.Restores}/{created.Name()}";
-        string plan = await AskAsync(change, entity, newRevision, from.Text("bucketAsOf"));
-        await change.Kubectl.PatchAsync(entity, JsonPaths.Nest("spec.confirm", plan));
+        string plan = await AskAsync(change, entity, newRevision, from.Text(OriginField.BucketAsOf));
+        await change.Kubectl.PatchAsync(entity, JsonPaths.Nest(RestoreField.Confirm, plan));
         return created;
     }
 
@@ -57,16 +59,16 @@ internal static class RestoreInPlace
         try
         {
             restore = await change.FollowAsync(
-                entity, each => HasEnded(each) || IsAwaitingConfirmation(each), "status.message");
+                entity, each => HasEnded(each) || IsAwaitingConfirmation(each), RestoreField.Message);
             if (HasEnded(restore))
-                throw new PluginException(restore.Text("status.message"));
-            if (newRevision is not null && (long?)restore.At("status.basis.newRevision") != newRevision)
+                throw new PluginException(restore.Text(RestoreField.Message));
+            if (newRevision is not null && (long?)restore.At(RestoreField.BasisNewRevision) != newRevision)
                 throw new PluginException("the operator ignores --new-revision. Upgrade it and its CRDs first");
-            if (restore.Text("status.basis.bucketAsOf") != asOf)
+            if (restore.Text(RestoreField.BasisBucketAsOf) != asOf)
                 throw new PluginException("the operator ignores --bucket-as-of. Upgrade it and its CRDs first");
-            change.Screen.Line(restore.Text("status.plan.summary"), Tone.Bad);
+            change.Screen.Line(restore.Text(RestoreField.PlanSummary), Tone.Bad);
             await change.ConfirmAsync();
-            return restore.Text("status.plan.id");
+            return restore.Text(RestoreField.PlanId);
         }
         catch (Exception) when (restore is not null || change.Kubectl.Interrupted.IsCancellationRequested)
         {

@@ -1,6 +1,8 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using Kv.Operator.Api;
 using Kv.Plugin.Clusters;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
 using static Kv.Plugin.Commands.Invocation;
@@ -10,8 +12,6 @@ namespace Kv.Plugin.Commands;
 /// <summary>The commands that change a cluster, and cannot lose data.</summary>
 internal static class RoutineCommands
 {
-    private const string SkipsSnapshot = "hibernate-without-snapshot";
-
     private static readonly Option<string?> SnapshotName = Text("--name", "the name of the KvSnapshot");
     private static readonly Argument<string> Leader = new("member") { Description = "the member that is to lead" };
     private static readonly Option<bool> NoSnapshot = new("--without-snapshot") { Description = "take no snapshot" };
@@ -28,7 +28,7 @@ internal static class RoutineCommands
     ];
 
     private static JsonNode? DestinationOf(ClusterView cluster) =>
-        cluster.Spec.At("snapshots.destination") ?? cluster.Spec.At("upgrade.destination");
+        cluster.Spec.At(SpecField.SnapshotsDestination) ?? cluster.Spec.At(SpecField.UpgradeDestination);
 
     private static ClusterView WithMembers(ClusterView cluster) => cluster.IsStandby
         ? throw new PluginException($"{cluster.Name} is a standby, and has no members until it is promoted")
@@ -45,20 +45,25 @@ internal static class RoutineCommands
         string name = run.Of(SnapshotName) ?? $"{run.Name}-{DateTime.UtcNow:yyyyMMdd-HHmmss}";
         await run.Kubectl.CreateAsync(new JsonObject
         {
-            ["apiVersion"] = "kvoperator.io/v1",
-            ["kind"] = "KvSnapshot",
+            ["apiVersion"] = ResourceKinds.ApiVersion,
+            ["kind"] = ResourceKinds.Snapshot,
             ["metadata"] = JsonPaths.Nest("name", name),
-            ["spec"] = new JsonObject { ["cluster"] = run.Name, ["destination"] = destination.DeepClone() },
+            ["spec"] = new JsonObject
+            {
+                [SnapshotSpecField.Cluster] = run.Name,
+                [SnapshotSpecField.Destination] = destination.DeepClone(),
+            },
         });
         JsonNode done = await run.Change.FollowAsync(
             $"{ClusterView.Snapshots}/{name}",
-            each => each.Text("status.phase") is "Done" or "Failed", "status.message");
-        string outcome = done.Text("status.phase") == "Done" ? "is not verified" : "has failed";
+            each =>
+                each.Text(SnapshotField.Phase) is SnapshotPhases.Done or SnapshotPhases.Failed, SnapshotField.Message);
+        string outcome = done.Text(SnapshotField.Phase) == SnapshotPhases.Done ? "is not verified" : "has failed";
         if (!ClusterView.IsGood(done))
-            throw new PluginException($"the snapshot {name} {outcome}: {done.Text("status.message")}");
+            throw new PluginException($"the snapshot {name} {outcome}: {done.Text(SnapshotField.Message)}");
         run.Screen.Line(
-            $"The snapshot {name} is verified: revision {done.Text("status.revision")}, " +
-            $"{Screen.Bytes(done.Number("status.size"))}, at {done.Text("status.location")}",
+            $"The snapshot {name} is verified: revision {done.Text(SnapshotField.Revision)}, " +
+            $"{Screen.Bytes(done.Number(SnapshotField.Size))}, at {done.Text(SnapshotField.Location)}",
             Tone.Good);
         return 0;
     }
@@ -67,13 +72,18 @@ internal static class RoutineCommands
     {
         string member = run.Of(Leader)!;
         ClusterView cluster = WithMembers(await run.Change.ReadUnpausedAsync());
-        string[] healthy = [.. cluster.Members.Where(each => each.IsTrue("healthy")).Select(each => each.Text("name"))];
+        string[] healthy = [.. cluster.Members.Where(each => each.IsTrue(MemberField.Healthy))
+            .Select(each => each.Text(MemberField.Name))];
         if (!healthy.Contains(member))
             throw new PluginException($"{member} is not one of the healthy voters [{string.Join(", ", healthy)}]");
-        await run.Change.AnnotateAsync("move-leader", member);
-        cluster = await run.Change.FollowAsync(each => each.Annotation("move-leader") != member);
-        if (cluster.Status.Text("leader") != member)
-            throw new PluginException($"the leader is still {cluster.Status.Text("leader")}. The events say why");
+        await run.Change.AnnotateAsync(Names.MoveLeader, member);
+        cluster = await run.Change.FollowAsync(each => each.Annotation(Names.MoveLeader) != member);
+        if (cluster.Status.Text(StatusField.Leader) != member)
+        {
+            throw new PluginException(
+                $"the leader is still {cluster.Status.Text(StatusField.Leader)}. The events say why");
+        }
+
         run.Screen.Line($"{member} is the leader.", Tone.Good);
         return 0;
     }
@@ -81,17 +91,17 @@ internal static class RoutineCommands
     private static async Task<int> RestartAsync(Invocation run)
     {
         if (await run.Change.ReadUnpausedAsync() is { IsOutOfService: true } idle)
-            throw new PluginException(idle.Status.Text("message"));
+            throw new PluginException(idle.Status.Text(StatusField.Message));
         await run.Change.PatchAsync(JsonPaths.Nest(
-            "spec.podMetadata.annotations",
+            ClusterField.PodMetadataAnnotations,
             new JsonObject { ["kubectl.kubernetes.io/restartedAt"] = Screen.Moment(DateTimeOffset.UtcNow) }));
         ClusterView cluster = await run.Change.FollowAsync(each =>
-            each.IsObserved && (each.Says("Ready") || each.IsAsleep || each.Says("Stalled") ||
-                each.Condition("Degraded").Text("reason") == "RolloutStalled"));
-        if (!cluster.Says("Ready") && !cluster.IsAsleep)
-            throw new PluginException(cluster.Status.Text("message"));
-        bool isDone = cluster.Says("MembersUpdated") && !cluster.IsAsleep;
-        run.Screen.Line(isDone ? "All members have restarted." : cluster.Status.Text("message"), Tone.Good);
+            each.IsObserved && (each.Says(ConditionTypes.Ready) || each.IsAsleep || each.Says(ConditionTypes.Stalled) ||
+                each.Condition(ConditionTypes.Degraded).Text("reason") == Reasons.RolloutStalled));
+        if (!cluster.Says(ConditionTypes.Ready) && !cluster.IsAsleep)
+            throw new PluginException(cluster.Status.Text(StatusField.Message));
+        bool isDone = cluster.Says(ConditionTypes.MembersUpdated) && !cluster.IsAsleep;
+        run.Screen.Line(isDone ? "All members have restarted." : cluster.Status.Text(StatusField.Message), Tone.Good);
         return 0;
     }
 
@@ -105,12 +115,17 @@ internal static class RoutineCommands
             Tone.Warning);
         await run.Change.ConfirmAsync();
         if (run.Of(NoSnapshot))
-            await run.Change.AnnotateAsync(SkipsSnapshot, "true");
-        await run.Change.PatchAsync(JsonPaths.Nest("spec.hibernated", true));
+            await run.Change.AnnotateAsync(Names.HibernateWithoutSnapshot, "true");
+        await run.Change.PatchAsync(JsonPaths.Nest(ClusterField.Hibernated, true));
         cluster = await run.Change.FollowAsync(each =>
-            each.IsAsleep || (each.IsObserved && each.Condition("Degraded").Text("reason") == "HibernationBlocked"));
+            each.IsAsleep ||
+            (each.IsObserved && each.Condition(ConditionTypes.Degraded).Text("reason") == Reasons.HibernationBlocked));
         if (!cluster.IsAsleep)
-            throw new PluginException($"{cluster.Status.Text("message")} To withdraw, run {cluster.WakeCommand}");
+        {
+            throw new PluginException(
+                $"{cluster.Status.Text(StatusField.Message)} To withdraw, run {cluster.WakeCommand}");
+        }
+
         run.Screen.Line(cluster.HibernationNotice, Tone.Good);
         return 0;
     }
@@ -120,16 +135,16 @@ internal static class RoutineCommands
         ClusterView cluster = await run.Change.ReadUnpausedAsync();
         if (cluster is { IsReplaced: true, IsSealed: false })
             run.Screen.Line("A standby has replaced this cluster. Awake, it can be a second writer.", Tone.Bad);
-        if (cluster.Annotation(SkipsSnapshot).Length > 0)
-            await run.Change.AnnotateAsync(SkipsSnapshot, null);
-        await run.Change.PatchAsync(JsonPaths.Nest("spec.hibernated", null));
+        if (cluster.Annotation(Names.HibernateWithoutSnapshot).Length > 0)
+            await run.Change.AnnotateAsync(Names.HibernateWithoutSnapshot, null);
+        await run.Change.PatchAsync(JsonPaths.Nest(ClusterField.Hibernated, null));
         ClusterView woken = await run.Change.FollowAsync(each => each.IsObserved && (each.IsUp || each.IsOutOfService));
-        if (woken.IsAsleep && woken.IsSealed && woken.Status.At("archive.replacedBy") is not null)
+        if (woken.IsAsleep && woken.IsSealed && woken.Status.At(StatusField.ArchiveReplacedBy) is not null)
             throw new PluginException(woken.HibernationNotice);
         if (woken.IsUp)
             run.Screen.Line($"{run.Name} is ready.", Tone.Good);
         else
-            run.Screen.Line(woken.Status.Text("message"), Tone.Warning);
+            run.Screen.Line(woken.Status.Text(StatusField.Message), Tone.Warning);
         return 0;
     }
 }

@@ -1,6 +1,8 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using Kv.Operator.Api;
 using Kv.Plugin.Clusters;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
 using Kv.Plugin.Sites;
@@ -15,7 +17,7 @@ internal sealed class StandbyCommand(ClusterChange source, ClusterChange standby
     private static readonly TimeSpan SetAsideMax = TimeSpan.FromMinutes(5);
 
     /// <summary>The requests of a past switchover, which must not apply to the cluster's next life.</summary>
-    private static readonly string[] OldRequests = ["seal", "unseal", "hibernate-without-snapshot"];
+    private static readonly string[] OldRequests = [Names.Seal, Names.Unseal, Names.HibernateWithoutSnapshot];
 
     private static readonly Option<string?> Credentials = Invocation.Text(
         "--source-credentials-secret", "the standby's Secret for the source's archive; default: the source's");
@@ -146,10 +148,11 @@ internal sealed class StandbyCommand(ClusterChange source, ClusterChange standby
     private async Task SetAsideAsync()
     {
         // A sealed cluster has no writes that a snapshot would have to save.
-        if (plan.Target.IsSealed && !plan.Target.IsAsleep && plan.Spec.IsTrue("hibernated"))
-            await standby.AnnotateAsync("hibernate-without-snapshot", "true");
+        if (plan.Target.IsSealed && !plan.Target.IsAsleep && plan.Spec.IsTrue(SpecField.Hibernated))
+            await standby.AnnotateAsync(Names.HibernateWithoutSnapshot, "true");
         await standby.PatchAsync(plan.Patch);
-        if (!await standby.HappensWithinAsync(SetAsideMax, each => each.Id == "", each => each.Status.Text("message")))
+        if (!await standby.HappensWithinAsync(
+            SetAsideMax, each => each.Id == "", each => each.Status.Text(StatusField.Message)))
         {
             throw new PluginException(
                 $"{standby.Title} has not set its volumes aside yet. That needs an operator of release 10.5.0 or " +
@@ -159,19 +162,18 @@ internal sealed class StandbyCommand(ClusterChange source, ClusterChange standby
 
     private async Task EndHibernationAsync()
     {
-        string[] requests = [.. OldRequests.Select(name => $"kvoperator.io/{name}")];
-        if (!plan.Spec.IsTrue("hibernated") && OldRequests.All(name => plan.Target.Annotation(name) == ""))
+        if (!plan.Spec.IsTrue(SpecField.Hibernated) && OldRequests.All(name => plan.Target.Annotation(name) == ""))
             return;
-        JsonObject patch = JsonPaths.Nest("spec.hibernated", null);
+        JsonObject patch = JsonPaths.Nest(ClusterField.Hibernated, null);
         patch["metadata"] = JsonPaths.Nest(
-            "annotations", new JsonObject(requests.Select(key => KeyValuePair.Create(key, (JsonNode?)null))));
+            "annotations", new JsonObject(OldRequests.Select(key => KeyValuePair.Create(key, (JsonNode?)null))));
         await standby.PatchAsync(patch);
     }
 
     private async Task AwaitPromotableAsync()
     {
         JsonNode? unmet = await ConditionWait.ForStandbyAsync(standby);
-        if (unmet.Text("reason") == "OtherCluster" && await TryNameTimelineAsync())
+        if (unmet.Text("reason") == Reasons.OtherCluster && await TryNameTimelineAsync())
             unmet = await ConditionWait.ForStandbyAsync(standby);
         if (unmet is not null)
         {
@@ -183,8 +185,9 @@ internal sealed class StandbyCommand(ClusterChange source, ClusterChange standby
         ClusterView ready = await standby.ReadAsync();
         StandbyChecks.RequireStandbyOf(plan.Source, ready);
         new StatusScreen(Screen, ready, DateTimeOffset.UtcNow).WriteOldVolumes();
-        JsonNode? promotable = ready.Condition("Promotable");
-        Screen.Line(promotable.Text("message"), promotable.Text("reason") == "Prepared" ? Tone.Good : Tone.Warning);
+        JsonNode? promotable = ready.Condition(ConditionTypes.Promotable);
+        Screen.Line(
+            promotable.Text("message"), promotable.Text("reason") == Reasons.Prepared ? Tone.Good : Tone.Warning);
         Screen.Line($"{standby.Name} follows its source. To switch over, run:", Tone.Good);
         Screen.Command(SiteHints.Command("switchover", plan.Source, ready));
     }
@@ -193,11 +196,11 @@ internal sealed class StandbyCommand(ClusterChange source, ClusterChange standby
     /// </summary>
     private async Task<bool> TryNameTimelineAsync()
     {
-        long? timeline = (await source.ReadAsync()).Status.Number("archive.timeline");
-        if (timeline is null || (await standby.ReadAsync()).Status.At("standby.revision") is not null)
+        long? timeline = (await source.ReadAsync()).Status.Number(StatusField.ArchiveTimeline);
+        if (timeline is null || (await standby.ReadAsync()).Status.At(StatusField.StandbyRevision) is not null)
             return false;
         Screen.Line($"The source writes the timeline {timeline}, so the standby gets that in spec.standby.timeline.");
-        await standby.PatchAsync(JsonPaths.Nest("spec.standby.timeline", timeline));
+        await standby.PatchAsync(JsonPaths.Nest(ClusterField.StandbyTimeline, timeline));
         return true;
     }
 }

@@ -1,6 +1,8 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using Kv.Operator.Api;
 using Kv.Plugin.Clusters;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
 using Kv.Plugin.Sites;
@@ -44,25 +46,25 @@ internal sealed class SwitchoverCommand(ClusterChange source, ClusterChange stan
             throw new PluginException($"no switchover is under way, and {source.Title} has no seal");
         string entity = restore is null ? await CreateAsync(from) : $"{ClusterView.Restores}/{restore.Name()}";
         string? failure = callsOff ? null : await TrySwitchAsync(entity, TimeSpan.FromSeconds(seconds));
-        if (callsOff && restore.Text("status.phase") is "Switching" or "Done")
+        if (callsOff && restore.Text(RestoreField.Phase) is nameof(RestorePhase.Switching) or nameof(RestorePhase.Done))
         {
             standby.Screen.Line("It is too late to call the switchover off. Mend what the standby reports.", Tone.Bad);
         }
         else if (callsOff || failure is not null)
         {
             standby.Screen.Line($"{failure} Calling the switchover off.".TrimStart(), Tone.Bad);
-            await standby.Kubectl.PatchAsync(entity, JsonPaths.Nest("spec.callOff", true));
+            await standby.Kubectl.PatchAsync(entity, JsonPaths.Nest(RestoreField.CallOff, true));
         }
 
-        restore = await standby.FollowAsync(entity, RestorePhases.HasEnded, "status.message");
-        if (restore.Text("status.unsealKey") is { Length: > 0 } key)
+        restore = await standby.FollowAsync(entity, RestorePhases.HasEnded, RestoreField.Message);
+        if (restore.Text(RestoreField.UnsealKey) is { Length: > 0 } key)
         {
             await LiftAsync(key, SealOf(restore));
-            return callsOff ? 0 : throw new PluginException(failure ?? restore.Text("status.message"));
+            return callsOff ? 0 : throw new PluginException(failure ?? restore.Text(RestoreField.Message));
         }
 
-        if (restore.Text("status.phase") != "Done")
-            throw new PluginException($"{restore.Text("status.message")} The source stays sealed");
+        if (restore.Text(RestoreField.Phase) != nameof(RestorePhase.Done))
+            throw new PluginException($"{restore.Text(RestoreField.Message)} The source stays sealed");
         await FinishAsync(from);
         return callsOff ? throw new PluginException("it was too late to call the switchover off") : 0;
     }
@@ -96,13 +98,14 @@ internal sealed class SwitchoverCommand(ClusterChange source, ClusterChange stan
             if (IsDecided(restore))
                 return null;
             source.Screen.Line("If this command is interrupted, run it again, with or without --call-off.");
-            await source.AnnotateAsync("seal", restore.Text("status.plan.sealRequest"));
+            await source.AnnotateAsync(Names.Seal, restore.Text(RestoreField.PlanSealRequest));
             ClusterView from = await (source with { Timeout = limit }).FollowAsync(each =>
-                each.Status.Text("seal.id") == SealOf(restore) && each.Status.Text("seal.step") != "Sealing");
-            if (from.Status.Text("seal.step") != "Sealed")
-                return $"The source was not sealed. {from.Status.Text("seal.message")}";
+                each.Status.Text(StatusField.SealId) == SealOf(restore) &&
+                each.Status.Text(StatusField.SealStep) != nameof(SealStep.Sealing));
+            if (from.Status.Text(StatusField.SealStep) != nameof(SealStep.Sealed))
+                return $"The source was not sealed. {from.Status.Text(StatusField.SealMessage)}";
             source.Screen.Line("The source is sealed, and accepts no writes.", Tone.Strong);
-            await (standby with { Timeout = limit }).FollowAsync(entity, IsDecided, "status.message");
+            await (standby with { Timeout = limit }).FollowAsync(entity, IsDecided, RestoreField.Message);
             return null;
         }
         catch (PluginException exception)
@@ -125,8 +128,8 @@ internal sealed class SwitchoverCommand(ClusterChange source, ClusterChange stan
         else
         {
             source.Screen.Line("The source does not stop by itself, so it gets spec.hibernated.");
-            await source.AnnotateAsync("hibernate-without-snapshot", "true");
-            await source.PatchAsync(JsonPaths.Nest("spec.hibernated", true));
+            await source.AnnotateAsync(Names.HibernateWithoutSnapshot, "true");
+            await source.PatchAsync(JsonPaths.Nest(ClusterField.Hibernated, true));
         }
 
         await standby.FollowAsync(each => each.IsUp);
@@ -137,10 +140,11 @@ internal sealed class SwitchoverCommand(ClusterChange source, ClusterChange stan
     private async Task LiftAsync(string key, string seal)
     {
         await RequireUnpromotedAsync(standby);
-        await source.AnnotateAsync("unseal", key);
-        await source.FollowAsync(each => each.Status.Text("seal.step") is "Lifted" or "Refused" &&
-            each.Status.Items("seal.calledOff").Any(id => id.Text() == seal));
-        await source.AnnotateAsync("seal", null);
+        await source.AnnotateAsync(Names.Unseal, key);
+        await source.FollowAsync(
+            each => each.Status.Text(StatusField.SealStep) is nameof(SealStep.Lifted) or nameof(SealStep.Refused) &&
+            each.Status.Items(StatusField.SealCalledOff).Any(id => id.Text() == seal));
+        await source.AnnotateAsync(Names.Seal, null);
         source.Screen.Line($"The switchover is called off. {source.Name} accepts writes.", Tone.Good);
     }
 }

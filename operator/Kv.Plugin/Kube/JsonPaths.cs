@@ -30,6 +30,16 @@ internal static class JsonPaths
     public static JsonObject Nest(string path, JsonNode? value) => (JsonObject)path.Split('.').Reverse()
         .Aggregate(value, (inner, key) => new JsonObject { [key] = inner })!;
 
+    /// <summary>Sets the field at a path, and creates the objects on the way that are missing.</summary>
+    public static void SetAt(this JsonNode node, string path, JsonNode? value)
+    {
+        string[] keys = path.Split('.');
+        JsonNode parent = node;
+        foreach (string key in keys[..^1])
+            parent = parent[key] ??= new JsonObject();
+        parent[keys[^1]] = value;
+    }
+
     /// <summary>Removes a field, if it exists.</summary>
     public static void RemoveAt(this JsonNode? node, string path)
     {

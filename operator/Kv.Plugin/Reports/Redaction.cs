@@ -2,6 +2,8 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Kv.Operator.Api;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Reports;
@@ -75,9 +77,10 @@ internal sealed partial class Redaction(string image)
         {
             bool isPrivate = (field, name) switch
             {
-                ("env" or "httpHeaders", "value") or ("exec", _) or (_, "beforeDeletionOf") => true,
-                ("settings", "lastValid") or ("templates", "spec") => true, // parts of the spec, as text
-                ("annotations", _) => !name.StartsWith("kvoperator.io/", StringComparison.Ordinal),
+                ("env" or "httpHeaders", "value") or ("exec", _) => true,
+                _ when name == MomentField.BeforeDeletionOf => true,
+                _ when IsCopyOfSpec(field, name) => true,
+                ("annotations", _) => !name.StartsWith($"{Names.Group}/", StringComparison.Ordinal),
                 (_, "args" or "command") => entries.Text("image") != image,
                 _ => false,
             };
@@ -85,6 +88,14 @@ internal sealed partial class Redaction(string image)
         }
 
         return kept;
+    }
+
+    /// <summary>Whether a field of the status holds parts of the spec as one text, which cannot be cleaned field by
+    /// field.</summary>
+    private static bool IsCopyOfSpec(string parent, string name)
+    {
+        string path = $"{parent}.{name}";
+        return path == StatusField.SettingsLastValid || path == $"{SettingsField.Templates}.{TemplateField.Spec}";
     }
 
     [GeneratedRegex(@"(before-deletion-of=|--prefix=|--match=|--[-\w]*(?:password|token|secret)=).*")]

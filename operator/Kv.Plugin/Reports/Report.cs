@@ -1,6 +1,8 @@
 using System.IO.Compression;
 using System.Text.Json.Nodes;
+using Kv.Operator.Api;
 using Kv.Plugin.Clusters;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
 
@@ -16,7 +18,7 @@ internal sealed class Report(Kubectl kubectl, ClusterView cluster, ZipArchive ar
     private static readonly string[] Kinds =
         ["persistentvolumeclaims", "services", "poddisruptionbudgets", "networkpolicies"];
 
-    private readonly Redaction _redaction = new(cluster.Status.Text("image"));
+    private readonly Redaction _redaction = new(cluster.Status.Text(StatusField.Image));
     private readonly List<string> _missing = [];
 
     /// <returns>What could not be read, and why.</returns>
@@ -24,21 +26,23 @@ internal sealed class Report(Kubectl kubectl, ClusterView cluster, ZipArchive ar
     {
         await AddAsync("kvcluster.json", () => Task.FromResult(_redaction.OfObjects(cluster.Json)));
         JsonNode[] snapshots =
-            await AddListAsync("kvsnapshots", each => each.Text("spec.cluster") == cluster.Name, ClusterView.Snapshots);
+            await AddListAsync(
+                "kvsnapshots", each => each.Text(SnapshotField.Cluster) == cluster.Name, ClusterView.Snapshots);
         int missed = _missing.Count;
         JsonNode[] members = await AddListAsync("pods", _ => true, "pods", $"-l{ClusterView.PodsOf(cluster.Name)}");
         bool knowsPods = _missing.Count == missed;
         JsonNode[] archivers =
-            await AddListAsync("archiver", _ => true, "pods", $"-lkvoperator.io/archiver={cluster.Name}");
+            await AddListAsync("archiver", _ => true, "pods", $"-l{Names.Archiver}={cluster.Name}");
         List<JsonNode> known = [cluster.Json, .. snapshots, .. members, .. archivers];
         foreach (string kind in Kinds)
-            known.AddRange(await AddListAsync(kind, _ => true, kind, $"-lkvoperator.io/cluster={cluster.Name}"));
+            known.AddRange(await AddListAsync(kind, _ => true, kind, $"-l{Names.Cluster}={cluster.Name}"));
 
         // A KvUser's events may name the prefixes that it grants.
         HashSet<string> names = [.. known.Select(each => each.Name())];
         await AddListAsync(
             "events",
-            each => names.Contains(each.Text("involvedObject.name")) && each.Text("involvedObject.kind") != "KvUser",
+            each => names.Contains(each.Text("involvedObject.name")) &&
+                each.Text("involvedObject.kind") != ResourceKinds.User,
             "events");
         await AddAsync("status.txt", () => Task.FromResult(Status(knowsPods ? members : null, snapshots)));
         foreach (JsonNode pod in members.Concat(archivers))
@@ -68,7 +72,7 @@ internal sealed class Report(Kubectl kubectl, ClusterView cluster, ZipArchive ar
         await AddAsync($"logs/{name}.log", () => ReadLogAsync("--previous=false"));
         if (state.Number("restartCount") > 0)
             await AddAsync($"logs/{name}.previous.log", () => ReadLogAsync("--previous"));
-        if (pod.At("metadata.labels")?["kvoperator.io/member"] is not null && state.At("state.running") is not null)
+        if (pod.At("metadata.labels")?[Names.Member] is not null && state.At("state.running") is not null)
         {
             string path = $"/api/v1/namespaces/{cluster.Namespace}/pods/{name}:2381/proxy/metrics";
             await AddAsync($"metrics/{name}.txt", async () =>
@@ -82,7 +86,7 @@ internal sealed class Report(Kubectl kubectl, ClusterView cluster, ZipArchive ar
     // Only the lines about this cluster, because others may belong to other teams.
     private async Task<string> ReadOperatorLogAsync()
     {
-        JsonNode[] pods = (await kubectl.GetAsync("pods", "--all-namespaces", "-lapp.kubernetes.io/name=kv-operator"))
+        JsonNode[] pods = (await kubectl.GetAsync("pods", "--all-namespaces", $"-l{Names.AppName}=kv-operator"))
             .Items("items");
         List<string> lines = [];
         foreach (JsonNode pod in pods)

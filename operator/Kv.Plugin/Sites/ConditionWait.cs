@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
+using Kv.Operator.Api;
 using Kv.Plugin.Clusters;
 using Kv.Plugin.Kube;
 
@@ -10,7 +11,7 @@ internal static class ConditionWait
 {
     /// <returns>Null once the archive is ready. Otherwise, the condition that says why it is not.</returns>
     public static Task<JsonNode?> ForArchiveAsync(ClusterChange source) =>
-        RunAsync(source, cluster => FirstUnmet(cluster, "ArchiveReady"));
+        RunAsync(source, cluster => FirstUnmet(cluster, ConditionTypes.ArchiveReady));
 
     /// <returns>Null once the standby follows and can be promoted. Otherwise, the condition that says why not.
     /// </returns>
@@ -21,17 +22,18 @@ internal static class ConditionWait
 
         // The trial of the mark only adds a warning, so the condition is true before that trial has ended.
         await standby.HappensWithinAsync(TimeSpan.FromMinutes(1), each =>
-            !each.Condition("Promotable").Text("message").Contains("A Job tries", StringComparison.Ordinal));
+            !each.Condition(ConditionTypes.Promotable).Text("message")
+                .Contains("A Job tries", StringComparison.Ordinal));
         return null;
     }
 
     private static JsonNode? FindProblem(ClusterView standby)
     {
-        if (standby.Says("SpecValid", "False"))
-            return standby.Condition("SpecValid");
-        if (standby.Says("Degraded"))
-            return standby.Condition("Degraded");
-        return FirstUnmet(standby, "Following", "Promotable");
+        if (standby.Says(ConditionTypes.SpecValid, "False"))
+            return standby.Condition(ConditionTypes.SpecValid);
+        if (standby.Says(ConditionTypes.Degraded))
+            return standby.Condition(ConditionTypes.Degraded);
+        return FirstUnmet(standby, ConditionTypes.Following, ConditionTypes.Promotable);
     }
 
     private static async Task<JsonNode?> RunAsync(ClusterChange change, Func<ClusterView, JsonNode?> findUnmet)
@@ -54,10 +56,11 @@ internal static class ConditionWait
     private static TimeSpan PatienceFor(string reason) => reason switch
     {
         // These take as long as the data needs.
-        "Starting" or "CatchingUp" or "Behind" => TimeSpan.MaxValue,
+        Reasons.Starting or Reasons.CatchingUp or Reasons.Behind => TimeSpan.MaxValue,
 
         // A pod may wait for its image, or for a new node.
-        "PodNotRunning" or "MemberUntried" or "ArchiveUntried" or "NoData" or "NoStatus" => TimeSpan.FromMinutes(5),
+        Reasons.PodNotRunning or Reasons.MemberUntried or Reasons.ArchiveUntried or Reasons.NoData or "NoStatus" =>
+            TimeSpan.FromMinutes(5),
         _ => TimeSpan.FromMinutes(1),
     };
 

@@ -1,5 +1,7 @@
 using System.Text.Json.Nodes;
+using Kv.Operator.Api;
 using Kv.Plugin.Clusters;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using static Kv.Plugin.Sites.SpecReferences;
 
@@ -28,7 +30,7 @@ internal sealed class SecretCopies(SiteReader sites, ClusterView source, string 
             _copies.Add(await sites.CompareAsync(Secret, original, copy, $"the certificate of {user}"));
         }
 
-        string ofBucket = SiteBucket.StoreOf(ClusterView.ArchiveDestinationIn(spec)).Text("credentialsSecret");
+        string ofBucket = SiteBucket.StoreOf(ClusterView.ArchiveDestinationIn(spec)).Text(StoreField.CredentialsSecret);
         foreach ((string kind, string named) in Of(spec).Where(each => each.Kind is Secret or ConfigMap))
         {
             if (_copies.Exists(each => each.Kind == kind && each.Name == named))
@@ -50,11 +52,11 @@ internal sealed class SecretCopies(SiteReader sites, ClusterView source, string 
 
     private async Task AddCredentialsAsync(bool mayRename, string? given)
     {
-        JsonObject? store = SiteBucket.StoreOf(spec.At("standby.destination"));
-        string original = SiteBucket.StoreOf(source.ArchiveDestination).Text("credentialsSecret");
+        JsonObject? store = SiteBucket.StoreOf(spec.At(SpecField.StandbyDestination));
+        string original = SiteBucket.StoreOf(source.ArchiveDestination).Text(StoreField.CredentialsSecret);
         if (mayRename && given is not null)
-            store?["credentialsSecret"] = given;
-        if (store.Text("credentialsSecret") is not { Length: > 0 } wanted)
+            store?[StoreField.CredentialsSecret] = given;
+        if (store.Text(StoreField.CredentialsSecret) is not { Length: > 0 } wanted)
             return;
 
         // A Secret that a person has chosen for this site is never filled with the source's own credentials.
@@ -62,23 +64,23 @@ internal sealed class SecretCopies(SiteReader sites, ClusterView source, string 
         ObjectCopy copy = given is null && original != "" && (wanted == original || wanted == spare)
             ? await CompareAsync(original, wanted, mayRename ? spare : wanted, Credentials)
             : await sites.CompareAsync(Secret, original: null, wanted, Credentials);
-        store!["credentialsSecret"] = copy.Name;
+        store![StoreField.CredentialsSecret] = copy.Name;
         _copies.Add(copy with { IsRequired = true });
     }
 
     private async Task AddIdentityAsync(bool mayRename)
     {
-        JsonNode? named = spec.At(mayRename ? "archive.identitySecret" : "standby.identitySecret");
+        JsonNode? named = spec.At(mayRename ? SpecField.ArchiveIdentitySecret : SpecField.StandbyIdentitySecret);
         string wanted = named?.Text() ?? $"{name}-backup-identity";
         ObjectCopy copy = await CompareAsync(
             source.IdentitySecret, wanted, mayRename ? $"{name}-source-identity" : wanted, Identity);
 
         // A key that exists is always copied, because older files may be encrypted even if new ones are not.
-        bool isEncrypted = source.ArchiveDestination.At("encryption") is not null;
+        bool isEncrypted = source.ArchiveDestination.At(DestinationField.Encryption) is not null;
         if (copy.State == CopyState.Missing && !isEncrypted)
             return;
         if (mayRename)
-            spec["standby"]!["identitySecret"] = copy.Name;
+            spec.SetAt(SpecField.StandbyIdentitySecret, copy.Name);
         _copies.Add(copy with { IsRequired = isEncrypted });
     }
 
@@ -94,8 +96,12 @@ internal sealed class SecretCopies(SiteReader sites, ClusterView source, string 
     // The operator adopts a CA that has its cluster's labels, the annotations of another KvCluster, and no owner.
     private async Task AddAuthorityAsync()
     {
-        if (spec.Text("tls.client.issuer") != "Operator" && spec.Text("tls.peer.issuer") != "Operator")
+        if (spec.Text(SpecField.TlsClientIssuer) != nameof(CertificateIssuer.Operator) &&
+            spec.Text(SpecField.TlsPeerIssuer) != nameof(CertificateIssuer.Operator))
+        {
             return;
+        }
+
         JsonNode? original = await sites.ReadOriginalAsync(Secret, $"{source.Name}-ca");
         ObjectCopy copy = await sites.CompareAsync(Secret, original, $"{name}-ca", "lets clients trust both sites");
         if (original is not null && copy.Manifest?["metadata"] is { } metadata)
@@ -103,10 +109,10 @@ internal sealed class SecretCopies(SiteReader sites, ClusterView source, string 
             metadata["annotations"] = SiteReader.OwnAnnotationsOf(original);
             metadata["labels"] = new JsonObject
             {
-                ["app.kubernetes.io/name"] = "kv-node",
-                ["app.kubernetes.io/instance"] = name,
-                ["app.kubernetes.io/managed-by"] = "kv-operator",
-                ["kvoperator.io/cluster"] = name,
+                [Names.AppName] = Names.AppNameValue,
+                [Names.AppInstance] = name,
+                [Names.ManagedBy] = Names.FieldManager,
+                [Names.Cluster] = name,
             };
         }
 
@@ -115,9 +121,10 @@ internal sealed class SecretCopies(SiteReader sites, ClusterView source, string 
 
     private IEnumerable<string> UsersWithOwnCertificates()
     {
-        JsonNode? client = spec.At("tls.client");
-        IEnumerable<string> users = client.Items("users").Select(each => each.Text())
-            .Append(client.Text("operatorUser")).Append(client.Text("snapshotUser"));
-        return client.Text("issuer") == "Secret" ? users.Where(each => each != "").Distinct() : [];
+        JsonNode? client = spec.At(SpecField.TlsClient);
+        IEnumerable<string> users = client.Items(ClientTlsField.Users).Select(each => each.Text())
+            .Append(client.Text(ClientTlsField.OperatorUser)).Append(client.Text(ClientTlsField.SnapshotUser));
+        bool areSupplied = client.Text(ClientTlsField.Issuer) == nameof(CertificateIssuer.Secret);
+        return areSupplied ? users.Where(each => each != "").Distinct() : [];
     }
 }

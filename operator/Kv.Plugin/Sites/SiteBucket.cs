@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Sites;
@@ -7,54 +8,61 @@ namespace Kv.Plugin.Sites;
 /// <param name="changes">Values by the name of their field in a store. An empty value removes the field.</param>
 internal sealed class SiteBucket(IReadOnlyDictionary<string, string> changes)
 {
-    private static readonly string[] Kinds = ["s3", "gcs", "azure", "persistentVolumeClaim"];
+    private static readonly string[] Kinds =
+        [DestinationField.S3, DestinationField.Gcs, DestinationField.Azure, DestinationField.Claim];
 
     public bool IsGiven => changes.Count > 0;
 
     /// <summary>Whether two destinations are in the same bucket or claim, whatever their credentials.</summary>
     public static bool IsSame(JsonNode? one, JsonNode? other)
     {
-        string[] fields = ["bucket", "endpoint", "account", "container", "claimName"];
+        string[] fields =
+            [StoreField.Bucket, StoreField.Endpoint, StoreField.Account, StoreField.Container, StoreField.ClaimName];
         return one is not null && KindOf(one) == KindOf(other) &&
             fields.All(field => StoreOf(one).Text(field).TrimEnd('/') == StoreOf(other).Text(field).TrimEnd('/'));
     }
 
     public static string KindOf(JsonNode? destination) =>
-        Array.Find(Kinds, kind => destination.At(kind) is not null) ?? "s3";
+        Array.Find(Kinds, kind => destination.At(kind) is not null) ?? DestinationField.S3;
 
     /// <summary>The part of a destination that names its bucket or claim.</summary>
     public static JsonObject? StoreOf(JsonNode? destination) => destination.At(KindOf(destination)) as JsonObject;
 
-    public static string Describe(JsonNode? destination) => KindOf(destination) switch
+    public static string Describe(JsonNode? destination)
     {
-        "persistentVolumeClaim" => $"the PVC {StoreOf(destination).Text("claimName")}",
-        "azure" => $"the container {StoreOf(destination).Text("account")}/{StoreOf(destination).Text("container")}",
-        _ => $"the bucket {StoreOf(destination).Text("bucket")}",
-    };
+        string kind = KindOf(destination);
+        JsonObject? store = StoreOf(destination);
+        if (kind == DestinationField.Claim)
+            return $"the PVC {store.Text(StoreField.ClaimName)}";
+        if (kind == DestinationField.Azure)
+            return $"the container {store.Text(StoreField.Account)}/{store.Text(StoreField.Container)}";
+        return $"the bucket {store.Text(StoreField.Bucket)}";
+    }
 
     /// <summary>Changes only the store, so the destination keeps its encryption and compression.</summary>
     public void ApplyTo(JsonObject destination)
     {
         if (!IsGiven)
             return;
-        if (destination.Remove("persistentVolumeClaim"))
-            destination["s3"] = new JsonObject();
+        if (destination.Remove(DestinationField.Claim))
+            destination[DestinationField.S3] = new JsonObject();
 
         string kind = KindOf(destination);
         JsonNode store = destination[kind]!;
         foreach ((string field, string value) in changes)
         {
-            if (kind != "s3" && field is "region" or "kmsKeyId")
+            bool isOnlyForS3 = field == StoreField.Region || field == StoreField.KmsKeyId;
+            if (isOnlyForS3 && kind != DestinationField.S3)
                 throw new PluginException($"--region and --kms-key are only for S3, but the source uses {kind}");
-            if (kind == "azure" && field == "bucket")
-                (store["account"], store["container"]) = SplitContainer(value);
+            if (kind == DestinationField.Azure && field == StoreField.Bucket)
+                (store[StoreField.Account], store[StoreField.Container]) = SplitContainer(value);
             else if (value == "")
                 store.RemoveAt(field);
             else
                 store[field] = value;
         }
 
-        if (kind != "azure" && store["bucket"] is null)
+        if (kind != DestinationField.Azure && store[StoreField.Bucket] is null)
             throw new PluginException("name the new site's bucket with --bucket");
     }
 

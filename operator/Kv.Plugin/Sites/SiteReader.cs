@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Kv.Operator.Api;
 using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Sites;
@@ -49,7 +50,7 @@ internal sealed record SiteReader(Kubectl From, Kubectl To)
     /// <summary>The operator recognizes its Secrets by these annotations.</summary>
     public static JsonObject OwnAnnotationsOf(JsonNode secret) => new(
         (secret.At("metadata.annotations") as JsonObject ?? [])
-            .Where(each => each.Key.StartsWith("kvoperator.io/", StringComparison.Ordinal))
+            .Where(each => each.Key.StartsWith($"{Names.Group}/", StringComparison.Ordinal))
             .Select(each => KeyValuePair.Create(each.Key, each.Value?.DeepClone())));
 
     private Task<JsonNode?> ReadAsync(Kubectl site, string kind, string name)

@@ -1,5 +1,7 @@
 using System.Text.Json.Nodes;
+using Kv.Operator.Api;
 using Kv.Plugin.Clusters;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Sites;
@@ -22,10 +24,13 @@ internal sealed record SourceArchive(JsonNode Destination, string Namespace, str
 
     public string Url => Kind switch
     {
-        "s3" => $"s3://{Store.Text("bucket")}/{KeyBelow("prefix", $"{Namespace}/")}",
-        "gcs" => $"gs://{Store.Text("bucket")}/{KeyBelow("prefix", $"{Namespace}/")}",
-        "azure" => $"azblob://{Store.Text("container")}/{KeyBelow("prefix", $"{Namespace}/")}",
-        _ => $"file://{MountPath}/{KeyBelow("path", "")}",
+        _ when Kind == DestinationField.S3 =>
+            $"s3://{Store.Text(StoreField.Bucket)}/{KeyBelow(StoreField.Prefix, $"{Namespace}/")}",
+        _ when Kind == DestinationField.Gcs =>
+            $"gs://{Store.Text(StoreField.Bucket)}/{KeyBelow(StoreField.Prefix, $"{Namespace}/")}",
+        _ when Kind == DestinationField.Azure =>
+            $"azblob://{Store.Text(StoreField.Container)}/{KeyBelow(StoreField.Prefix, $"{Namespace}/")}",
+        _ => $"file://{MountPath}/{KeyBelow(StoreField.Path, "")}",
     };
 
     private string Kind => SiteBucket.KindOf(Destination);
@@ -35,21 +40,21 @@ internal sealed record SourceArchive(JsonNode Destination, string Namespace, str
     /// <summary>The archive that a promoted cluster has followed.</summary>
     public static SourceArchive FollowedBy(ClusterView promoted)
     {
-        JsonNode standby = promoted.Spec.At("standby")!;
+        JsonNode standby = promoted.Spec.At(SpecField.Standby)!;
         return new SourceArchive(
-            standby["destination"]!,
-            standby["namespace"]?.Text() ?? promoted.Namespace,
-            standby["cluster"]?.Text() ?? promoted.Name,
-            standby["identitySecret"]?.Text() ?? $"{promoted.Name}-backup-identity")
+            standby[StandbyField.Destination]!,
+            standby[StandbyField.Namespace]?.Text() ?? promoted.Namespace,
+            standby[StandbyField.Cluster]?.Text() ?? promoted.Name,
+            standby[StandbyField.IdentitySecret]?.Text() ?? $"{promoted.Name}-backup-identity")
         {
-            ServiceAccount = AccountOf(promoted, standby),
+            ServiceAccount = AccountOf(promoted, SpecField.StandbyServiceAccountName),
         };
     }
 
     public static SourceArchive WrittenBy(ClusterView source) =>
         new(source.ArchiveDestination!, source.Namespace, source.Name, source.IdentitySecret)
         {
-            ServiceAccount = AccountOf(source, source.Spec.At("archive")),
+            ServiceAccount = AccountOf(source, SpecField.ArchiveServiceAccountName),
         };
 
     /// <summary>Turns an archiver's pod into one that names this archive, and no cluster.</summary>
@@ -64,14 +69,14 @@ internal sealed record SourceArchive(JsonNode Destination, string Namespace, str
         JsonNode spec = pod["spec"]!;
         spec.RemoveAt("serviceAccount");
         spec["serviceAccountName"] = ServiceAccount;
-        if (Kind == "azure" && Store?["credentialsSecret"] is null)
+        if (Kind == DestinationField.Azure && Store?[StoreField.CredentialsSecret] is null)
             pod.At("metadata.labels")![AzureIdentityLabel] = "true";
         MountClaim(spec, container);
     }
 
-    private static string? AccountOf(ClusterView cluster, JsonNode? part) =>
-        (part.At("serviceAccountName") ?? cluster.Spec.At("snapshots.serviceAccountName") ??
-            cluster.Spec.At("scheduling.serviceAccountName"))?.Text();
+    private static string? AccountOf(ClusterView cluster, string preferredField) =>
+        (cluster.Spec.At(preferredField) ?? cluster.Spec.At(SpecField.SnapshotsServiceAccountName) ??
+            cluster.Spec.At(SpecField.SchedulingServiceAccountName))?.Text();
 
     private static bool IsOfNoStore(JsonNode variable) =>
         !StorePrefixes.Any(prefix => variable.Text("name").StartsWith(prefix, StringComparison.Ordinal));
@@ -85,25 +90,26 @@ internal sealed record SourceArchive(JsonNode Destination, string Namespace, str
     // Kubernetes expands $(NAME) in arguments.
     private IEnumerable<string> Flags()
     {
-        string[] fields = ["account", "endpoint", "region"];
+        string[] fields = [StoreField.Account, StoreField.Endpoint, StoreField.Region];
         foreach (string field in fields.Where(each => Store?[each] is not null))
             yield return $"--{Kind}-{field}={Store.Text(field).Replace("$", "$$", StringComparison.Ordinal)}";
-        if (Store.Text("addressing") is { Length: > 0 } style)
-            yield return $"--s3-addressing={(style == "Path" ? "path" : "virtual-host")}";
+        if (Store.Text(StoreField.Addressing) is { Length: > 0 } style)
+            yield return style == nameof(S3Addressing.Path) ? "--s3-addressing=path" : "--s3-addressing=virtual-host";
     }
 
     private IEnumerable<JsonNode> Variables()
     {
-        string secret = Store.Text("credentialsSecret");
+        string secret = Store.Text(StoreField.CredentialsSecret);
         (string Name, string Key)[] variables = Kind switch
         {
             _ when secret == "" => [],
-            "s3" =>
+            _ when Kind == DestinationField.S3 =>
             [
                 ("AWS_ACCESS_KEY_ID", "accessKeyId"), ("AWS_SECRET_ACCESS_KEY", "secretAccessKey"),
                 ("AWS_SESSION_TOKEN", "sessionToken"), ("S3_CA_PEM", "ca.crt"),
             ],
-            "gcs" => [("GOOGLE_CREDENTIALS_JSON", "credentials.json"), ("GCS_CA_PEM", "ca.crt")],
+            _ when Kind == DestinationField.Gcs =>
+                [("GOOGLE_CREDENTIALS_JSON", "credentials.json"), ("GCS_CA_PEM", "ca.crt")],
             _ =>
             [
                 ("AZURE_STORAGE_KEY", "accountKey"), ("AZURE_STORAGE_SAS_TOKEN", "sasToken"),
@@ -115,7 +121,7 @@ internal sealed record SourceArchive(JsonNode Destination, string Namespace, str
 
     private void MountClaim(JsonNode spec, JsonNode container)
     {
-        string claim = Store.Text("claimName");
+        string claim = Store.Text(StoreField.ClaimName);
         if (spec.Items("volumes").Any(each => claim != "" && each.Text("persistentVolumeClaim.claimName") == claim))
             return;
 

@@ -1,4 +1,6 @@
 using System.Text.Json.Nodes;
+using Kv.Operator.Api;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Sites;
@@ -9,6 +11,12 @@ internal static class SpecReferences
 {
     public const string Secret = nameof(Secret);
     public const string ConfigMap = nameof(ConfigMap);
+
+    private static readonly string[] SecretNameFields =
+    [
+        ClientTlsField.SecretName, AuthField.SnapshotSecretName, StoreField.CredentialsSecret,
+        StandbyField.IdentitySecret,
+    ];
 
     public static IEnumerable<(string Kind, string Name)> Of(JsonNode? spec) =>
         In(spec).Where(each => each.Name.Length > 0).Distinct();
@@ -24,16 +32,20 @@ internal static class SpecReferences
         key switch
         {
             // With another issuer, the Secret is written at each site.
-            "secretName" when parent.Text("issuer") is "Operator" or "CertManager" => [],
-            "secretName" or "snapshotSecretName" or "credentialsSecret" or "identitySecret" => [(Secret, value.Text())],
+            _ when key == ClientTlsField.SecretName && IssuesItsOwnSecret(parent) => [],
+            _ when SecretNameFields.Contains(key) => [(Secret, value.Text())],
             "secret" or "secretRef" or "secretKeyRef" or "nodePublishSecretRef" => [(Secret, value.Text("name"))],
-            "imagePullSecrets" => value.Items("").Select(each => (Secret, each.Text("name"))),
+            _ when key == SpecField.ImagePullSecrets => value.Items("").Select(each => (Secret, each.Text("name"))),
             "configMap" or "configMapRef" or "configMapKeyRef" => [(ConfigMap, value.Text("name"))],
-            "issuerRef" => [(value.At("kind")?.Text() ?? "Issuer", value.Text("name"))],
-            "serviceAccountName" => [("ServiceAccount", value.Text())],
-            "storageClassName" => [("StorageClass", value.Text())],
+            _ when key == ClientTlsField.IssuerRef =>
+                [(value.At("kind")?.Text() ?? nameof(IssuerKind.Issuer), value.Text("name"))],
+            _ when key == StandbyField.ServiceAccountName => [("ServiceAccount", value.Text())],
+            _ when key == StorageField.StorageClassName => [("StorageClass", value.Text())],
             "priorityClassName" => [("PriorityClass", value.Text())],
-            "claimName" => [("PersistentVolumeClaim", value.Text())],
+            _ when key == StoreField.ClaimName => [("PersistentVolumeClaim", value.Text())],
             _ => [],
         };
+
+    private static bool IssuesItsOwnSecret(JsonObject tls) =>
+        tls.Text(ClientTlsField.Issuer) is nameof(CertificateIssuer.Operator) or nameof(CertificateIssuer.CertManager);
 }

@@ -1,5 +1,7 @@
 using System.Text.Json.Nodes;
+using Kv.Operator.Api;
 using Kv.Plugin.Clusters;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Sites;
@@ -38,9 +40,9 @@ internal static class StandbyChecks
     {
         if (target.Json.Text("metadata.uid") == source.Json.Text("metadata.uid"))
             throw new PluginException("name the standby with --to-context, --to-namespace or --to-cluster");
-        if (target.Spec.IsTrue("paused"))
+        if (target.Spec.IsTrue(SpecField.Paused))
             throw new PluginException($"{target.Arguments} is paused. Set spec.paused to false");
-        if (target.Status.At("recovery") is not null)
+        if (target.Status.At(StatusField.Recovery) is not null)
             throw new PluginException($"{target.Arguments} is being promoted or restored. Wait until that has ended");
         if (target.Id == "")
         {
@@ -48,22 +50,23 @@ internal static class StandbyChecks
             return TargetKind.Standby;
         }
 
-        if (target.Status.Text("standby.sourceId") == source.Id)
+        if (target.Status.Text(StatusField.StandbySourceId) == source.Id)
         {
             throw new PluginException(
                 $"{target.Arguments} has replaced {source.Arguments}, so it is the one to follow. Run " +
                 SiteHints.Command("standby", target, source));
         }
 
-        bool hasStopped = target.IsReplaced || target.Spec.IsTrue("hibernated") || HasHandedOver(target, restores);
+        bool hasStopped = target.IsReplaced || target.Spec.IsTrue(SpecField.Hibernated) ||
+            HasHandedOver(target, restores);
         return hasStopped ? TargetKind.OldSource : throw new PluginException(WhyNotStopped(source, target));
     }
 
     public static void RequireStandbyOf(ClusterView source, ClusterView target)
     {
-        if (target.Spec.At("standby") is null)
+        if (target.Spec.At(SpecField.Standby) is null)
             throw new PluginException($"{target.Arguments} exists, and is not a standby. Use another --to-cluster");
-        if (target.Status.Text("standby.sourceId") is { Length: > 0 } followed && followed != source.Id)
+        if (target.Status.Text(StatusField.StandbySourceId) is { Length: > 0 } followed && followed != source.Id)
         {
             throw new PluginException(
                 $"{target.Arguments} has the data of the cluster {followed}, but the source is {source.Id}. Run " +
@@ -72,15 +75,16 @@ internal static class StandbyChecks
     }
 
     private static bool HasHandedOver(ClusterView target, JsonNode[] restores) =>
-        target.IsSealed && restores.Any(each => each.Text("status.phase") == "Done" &&
-            Switchovers.SourceOf(each) == target.Id && Switchovers.SealOf(each) == target.Status.Text("seal.id"));
+        target.IsSealed && restores.Any(each => each.Text(RestoreField.Phase) == nameof(RestorePhase.Done) &&
+            Switchovers.SourceOf(each) == target.Id &&
+            Switchovers.SealOf(each) == target.Status.Text(StatusField.SealId));
 
     private static string WhyNotStopped(ClusterView source, ClusterView target)
     {
         if (target.IsSealed)
             return $"{target.Arguments} is sealed for a switchover. Finish that, or call it off";
         string stop = $"Stop it with kubectl kv hibernate {target.Arguments}, and run this command again";
-        return source.Status.Text("standby.sourceId") == target.Id
+        return source.Status.Text(StatusField.StandbySourceId) == target.Id
             ? $"{target.Arguments} still takes writes, because the promoted cluster has not been able to mark it " +
                 $"as replaced. {stop}"
             : $"{target.Arguments} serves, and has not seen a mark that it was replaced. If it has just returned " +

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
 
@@ -21,7 +22,7 @@ internal sealed class StandbyManifests(YamlOutput output, StandbyPlan plan)
             output.Fragment(plan.Patch);
         }
 
-        if (plan.Spec.IsTrue("hibernated"))
+        if (plan.Spec.IsTrue(SpecField.Hibernated))
         {
             output.Comment("Once its phase is Standby, remove spec.hibernated from Git. If the field stays, run:");
             output.Verbatim(plan.Target.WakeCommand);

@@ -1,5 +1,7 @@
 using System.Text.Json.Nodes;
+using Kv.Operator.Api;
 using Kv.Plugin.Clusters;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Sites;
@@ -19,7 +21,7 @@ internal sealed record StandbyPlan(ClusterView Source, ClusterView Target, Targe
 
     public IReadOnlyList<string> Warnings { get; private init; } = [];
 
-    public bool ChangesAnything => Kind != TargetKind.Standby || Target.Spec.IsTrue("hibernated") ||
+    public bool ChangesAnything => Kind != TargetKind.Standby || Target.Spec.IsTrue(SpecField.Hibernated) ||
         Copies.Any(each => each.State == CopyState.ToCreate);
 
     public JsonObject Manifest
@@ -70,5 +72,5 @@ internal sealed record StandbyPlan(ClusterView Source, ClusterView Target, Targe
     }
 
     private static JsonObject ManifestOf(string name, string @namespace) =>
-        ObjectCopy.ManifestOf("kvoperator.io/v1", "KvCluster", name, @namespace);
+        ObjectCopy.ManifestOf(ResourceKinds.ApiVersion, ResourceKinds.Cluster, name, @namespace);
 }

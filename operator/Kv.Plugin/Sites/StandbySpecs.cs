@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Kv.Plugin.Clusters;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Sites;
@@ -10,11 +11,12 @@ internal static class StandbySpecs
     /// <summary>These describe the source's past, its present state or its region.</summary>
     private static readonly string[] NotCopied =
     [
-        "bootstrap", "hibernated", "paused", "preferredLeaderZones", "storage.resumeFrom", "snapshots.importExisting",
+        SpecField.Bootstrap, SpecField.Hibernated, SpecField.Paused, SpecField.PreferredLeaderZones,
+        SpecField.StorageResumeFrom, SpecField.SnapshotsImportExisting,
     ];
 
     private static readonly string[] OwnDestinations =
-        ["archive.destination", "snapshots.destination", "upgrade.destination"];
+        [SpecField.ArchiveDestination, SpecField.SnapshotsDestination, SpecField.UpgradeDestination];
 
     /// <param name="target">Only its name and namespace are used.</param>
     public static JsonObject OfNewSite(ClusterView source, ClusterView target, SiteBucket bucket, string? storageClass)
@@ -26,22 +28,25 @@ internal static class StandbySpecs
             bucket.ApplyTo(destination);
 
         // If the source copies its snapshots to this site's bucket, this site copies them the other way.
-        if (bucket.IsGiven && SiteBucket.IsSame(spec.At("snapshots.copyTo"), spec.At("snapshots.destination")))
-            spec["snapshots"]!["copyTo"] = source.Spec.At("snapshots.destination")!.DeepClone();
+        if (bucket.IsGiven &&
+            SiteBucket.IsSame(spec.At(SpecField.SnapshotsCopyTo), spec.At(SpecField.SnapshotsDestination)))
+        {
+            spec.SetAt(SpecField.SnapshotsCopyTo, source.Spec.At(SpecField.SnapshotsDestination)!.DeepClone());
+        }
 
         // The source or its real standby may be in the same namespace, and have these Services.
         if (target.Namespace == source.Namespace && target.Name != source.Name)
-            spec.RemoveAt("clientService.aliases");
+            spec.RemoveAt(SpecField.ClientServiceAliases);
         if (storageClass is not null)
         {
-            (spec["storage"] ??= new JsonObject())["storageClassName"] = storageClass;
-            spec.RemoveAt("storage.log.storageClassName");
+            spec.SetAt(SpecField.StorageStorageClassName, storageClass);
+            spec.RemoveAt(SpecField.StorageLogStorageClassName);
         }
 
-        JsonObject standby = Following(source, target, settingsFrom: source.Spec.At("standby"));
-        if (spec.At("archive.serviceAccountName") is { } account)
-            standby["serviceAccountName"] = account.DeepClone();
-        spec["standby"] = standby;
+        JsonObject standby = Following(source, target, settingsFrom: source.Spec.At(SpecField.Standby));
+        if (spec.At(SpecField.ArchiveServiceAccountName) is { } account)
+            standby[StandbyField.ServiceAccountName] = account.DeepClone();
+        spec[SpecField.Standby] = standby;
         return spec;
     }
 
@@ -50,36 +55,37 @@ internal static class StandbySpecs
     public static JsonObject OfOldSource(ClusterView source, ClusterView target)
     {
         JsonObject spec = target.Spec!.DeepClone().AsObject();
-        spec.RemoveAt("bootstrap");
-        spec.RemoveAt("storage.resumeFrom");
+        spec.RemoveAt(SpecField.Bootstrap);
+        spec.RemoveAt(SpecField.StorageResumeFrom);
         if (!target.IsReplaced)
-            spec["hibernated"] = true;
+            spec[SpecField.Hibernated] = true;
 
         // If it has followed this bucket before, it knows how to reach it from its own site.
-        JsonNode? earlier = target.Spec.At("standby");
+        JsonNode? earlier = target.Spec.At(SpecField.Standby);
         JsonObject standby = Following(source, target, settingsFrom: earlier);
-        if (SiteBucket.IsSame(earlier.At("destination"), source.ArchiveDestination) &&
-            SiteBucket.StoreOf(earlier.At("destination"))?["credentialsSecret"] is { } secret)
+        if (SiteBucket.IsSame(earlier.At(StandbyField.Destination), source.ArchiveDestination) &&
+            SiteBucket.StoreOf(earlier.At(StandbyField.Destination))?[StoreField.CredentialsSecret] is { } secret)
         {
-            SiteBucket.StoreOf(standby["destination"])!["credentialsSecret"] = secret.DeepClone();
+            SiteBucket.StoreOf(standby[StandbyField.Destination])![StoreField.CredentialsSecret] = secret.DeepClone();
         }
 
-        if ((earlier.At("serviceAccountName") ?? spec.At("archive.serviceAccountName")) is { } account)
-            standby["serviceAccountName"] = account.DeepClone();
-        standby["setAside"] = target.Id;
-        spec["standby"] = standby;
+        JsonNode? account = earlier.At(StandbyField.ServiceAccountName) ?? spec.At(SpecField.ArchiveServiceAccountName);
+        if (account is not null)
+            standby[StandbyField.ServiceAccountName] = account.DeepClone();
+        standby[StandbyField.SetAside] = target.Id;
+        spec[SpecField.Standby] = standby;
         return spec;
     }
 
     private static JsonObject Following(ClusterView source, ClusterView target, JsonNode? settingsFrom)
     {
-        var standby = new JsonObject { ["destination"] = source.ArchiveDestination!.DeepClone() };
+        var standby = new JsonObject { [StandbyField.Destination] = source.ArchiveDestination!.DeepClone() };
         if (source.Name != target.Name)
-            standby["cluster"] = source.Name;
+            standby[StandbyField.Cluster] = source.Name;
         if (source.Namespace != target.Namespace)
-            standby["namespace"] = source.Namespace;
-        if (settingsFrom.At("leaseWaitSeconds") is { } seconds)
-            standby["leaseWaitSeconds"] = seconds.DeepClone();
+            standby[StandbyField.Namespace] = source.Namespace;
+        if (settingsFrom.At(StandbyField.LeaseWaitSeconds) is { } seconds)
+            standby[StandbyField.LeaseWaitSeconds] = seconds.DeepClone();
         return standby;
     }
 }

@@ -1,5 +1,7 @@
 using System.Text.Json.Nodes;
+using Kv.Operator.Api;
 using Kv.Plugin.Clusters;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Sites;
@@ -39,14 +41,15 @@ internal static class StandbyWarnings
         if (needed.Length > 0)
             yield return $"These are not copied, and must exist at the new site: {string.Join(", ", needed)}.";
 
-        string[] local = ["clientService.annotations", "scheduling.nodeSelector", "scheduling.affinity"];
+        string[] local =
+            [SpecField.ClientServiceAnnotations, SpecField.SchedulingNodeSelector, SpecField.SchedulingAffinity];
         if (local.Where(path => plan.Spec.At(path) is not null).Select(path => $"spec.{path}").ToArray() is [_, ..] set)
             yield return $"Check that these settings fit the new site: {string.Join(", ", set)}.";
-        if (plan.Source.Spec.At("preferredLeaderZones") is not null)
+        if (plan.Source.Spec.At(SpecField.PreferredLeaderZones) is not null)
             yield return "spec.preferredLeaderZones is left out, because it names zones of the source's site.";
 
-        bool hasOwnCertificates = plan.Spec.Text("tls.client.issuer") == "Secret" ||
-            plan.Spec.Text("tls.peer.issuer") == "Secret";
+        bool hasOwnCertificates = plan.Spec.Text(SpecField.TlsClientIssuer) == nameof(CertificateIssuer.Secret) ||
+            plan.Spec.Text(SpecField.TlsPeerIssuer) == nameof(CertificateIssuer.Secret);
         bool hasOtherHosts = plan.Target.Name != plan.Source.Name || plan.Target.Namespace != plan.Source.Namespace;
         if (hasOwnCertificates && hasOtherHosts)
             yield return "The members get other host names here. The certificates in your Secrets must list them.";
@@ -62,7 +65,7 @@ internal static class StandbyWarnings
         if (plan.Kind == TargetKind.OldSource && hasHelm)
         {
             yield return $"Helm manages this cluster. Put spec.standby with setAside \"{plan.Target.Id}\" into its " +
-                "values. If they have the annotation kvoperator.io/seal, remove it.";
+                $"values. If they have the annotation {Names.Seal}, remove it.";
         }
 
         if (plan.Kind == TargetKind.OldSource && !WasReplacedBySource(plan))
@@ -83,5 +86,5 @@ internal static class StandbyWarnings
 
     private static bool WasReplacedBySource(StandbyPlan plan) =>
         plan.Target.IsReplaced || plan.Target.IsSealed ||
-        plan.Source.Status.Text("standby.sourceId") == plan.Target.Id;
+        plan.Source.Status.Text(StatusField.StandbySourceId) == plan.Target.Id;
 }

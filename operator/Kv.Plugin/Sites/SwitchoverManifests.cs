@@ -1,5 +1,7 @@
 using System.Text.Json.Nodes;
+using Kv.Operator.Api;
 using Kv.Plugin.Clusters;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
 using static Kv.Plugin.Sites.Switchovers;
@@ -27,17 +29,17 @@ internal sealed class SwitchoverManifests(ClusterChange source, ClusterChange st
 
         if (restore is null)
             await PrintRequestAsync(from, to, all);
-        else if (restore.Text("status.unsealKey") is { Length: > 0 } key)
+        else if (restore.Text(RestoreField.UnsealKey) is { Length: > 0 } key)
             await PrintUnsealAsync(from, key);
-        else if (restore.Text("status.phase") == "Done")
+        else if (restore.Text(RestoreField.Phase) == nameof(RestorePhase.Done))
             PrintEnd(from, to);
         else if (RestorePhases.HasEnded(restore))
-            throw new PluginException($"{restore.Text("status.message")} The source stays sealed");
-        else if (restore.Text("status.phase") == "Switching")
+            throw new PluginException($"{restore.Text(RestoreField.Message)} The source stays sealed");
+        else if (restore.Text(RestoreField.Phase) == nameof(RestorePhase.Switching))
             PrintWait(restore, callsOff ? "It is too late to call the switchover off. " : "");
         else if (callsOff)
             PrintCallOff(to, restore);
-        else if (IsDecided(restore) || restore.IsTrue("spec.callOff") || (from.IsSealed && IsConfirmed(restore)))
+        else if (IsDecided(restore) || restore.IsTrue(RestoreField.CallOff) || (from.IsSealed && IsConfirmed(restore)))
             PrintWait(restore, "");
         else
             PrintPlan(from, to, restore);
@@ -49,58 +51,61 @@ internal sealed class SwitchoverManifests(ClusterChange source, ClusterChange st
         RequirePair(from, to);
         if (await FindPasswordWarningAsync(source, standby.Kubectl, to) is { } warning)
             _output.Comment(warning);
-        if (earlier is [var last, ..] && last.Text("status.phase") != "Done")
-            _output.Comment($"The KvRestore {last.Name()} has ended, so remove it. {last.Text("status.message")}");
+        if (earlier is [var last, ..] && last.Text(RestoreField.Phase) != nameof(RestorePhase.Done))
+            _output.Comment($"The KvRestore {last.Name()} has ended, so remove it. {last.Text(RestoreField.Message)}");
 
         // A KvRestore runs only once, so each attempt needs its own name.
         string name = Enumerable.Range(1, earlier.Length + 1).Select(number => $"{to.Name}-switchover-{number}")
             .First(each => earlier.All(restore => restore.Name() != each));
         _output.Comment($"Step 1 of 3. Apply this at the standby, {to.Arguments}. It only makes a plan. {Again}");
-        _output.Manifest(ManifestOf(to, name, new JsonObject { ["cluster"] = to.Name, ["from"] = Origin() }));
+        var spec = new JsonObject { [RestoreSpecField.Cluster] = to.Name, [RestoreSpecField.From] = Origin() };
+        _output.Manifest(ManifestOf(to, name, spec));
     }
 
     private void PrintPlan(ClusterView from, ClusterView to, JsonNode restore)
     {
         RequirePair(from, to);
-        if (from.Status.Text("seal.step") == "Refused" && from.Status.Text("seal.id") == SealOf(restore))
+        if (from.Status.Text(StatusField.SealStep) == nameof(SealStep.Refused) &&
+            from.Status.Text(StatusField.SealId) == SealOf(restore))
         {
             throw new PluginException(
-                $"the source has refused the seal. {from.Status.Text("seal.message")} Add --call-off to this command");
+                $"the source has refused the seal. {from.Status.Text(StatusField.SealMessage)} " +
+                "Add --call-off to this command");
         }
 
-        _output.Comment($"The plan: {restore.Text("status.plan.summary")}");
+        _output.Comment($"The plan: {restore.Text(RestoreField.PlanSummary)}");
         _output.Comment();
         if (!IsConfirmed(restore))
         {
             _output.Comment(
                 $"Step 2 of 3. To confirm the plan, apply the manifest below at the standby, {to.Arguments}, before " +
-                $"{restore.Text("status.plan.expiresAt")}.");
+                $"{restore.Text(RestoreField.PlanExpiresAt)}.");
         }
 
         _output.Comment(
             $"Step 3 of 3. Once the standby has the confirmation, add this to the source, {from.Arguments}. With the " +
             "chart kv-cluster, use the value annotations. The source then takes no writes.");
-        _output.Fragment(Annotation("seal", restore.Text("status.plan.sealRequest")));
+        _output.Fragment(Annotation(Names.Seal, restore.Text(RestoreField.PlanSealRequest)));
         _output.Comment($"{Again} Nothing calls this switchover off for you: to do that, add --call-off.");
-        _output.Manifest(With(to, restore, "confirm", restore.Text("status.plan.id")));
+        _output.Manifest(With(to, restore, RestoreSpecField.Confirm, restore.Text(RestoreField.PlanId)));
     }
 
     private void PrintCallOff(ClusterView to, JsonNode restore)
     {
         _output.Comment($"To call the switchover off, apply this at the standby, {to.Arguments}. {Again}");
-        _output.Manifest(With(to, restore, "callOff", true));
+        _output.Manifest(With(to, restore, RestoreSpecField.CallOff, true));
     }
 
     private async Task PrintUnsealAsync(ClusterView from, string key)
     {
         await RequireUnpromotedAsync(standby);
         _output.Comment($"The switchover is called off. To lift the seal, add this to the source, {from.Arguments}:");
-        _output.Fragment(Annotation("unseal", key));
+        _output.Fragment(Annotation(Names.Unseal, key));
     }
 
     private void PrintWait(JsonNode restore, string remark) => _output.Comment(
         $"{remark}There is nothing to apply now. Wait for the KvRestore {restore.Name()}, and run this command " +
-        $"again. {restore.Text("status.message")}");
+        $"again. {restore.Text(RestoreField.Message)}");
 
     private void PrintEnd(ClusterView from, ClusterView to)
     {
@@ -108,18 +113,18 @@ internal sealed class SwitchoverManifests(ClusterChange source, ClusterChange st
         if (!IsStopping(from))
         {
             _output.Comment($"Unless the source stops by itself within a minute, add this to {from.Arguments}:");
-            JsonObject fields = Annotation("hibernate-without-snapshot", "true");
-            fields["spec"] = JsonPaths.Nest("hibernated", true);
+            JsonObject fields = Annotation(Names.HibernateWithoutSnapshot, "true");
+            fields.SetAt(ClusterField.Hibernated, true);
             _output.Fragment(fields);
         }
 
-        _output.Comment("Remove the KvRestore and the source's annotation kvoperator.io/seal from Git.");
+        _output.Comment($"Remove the KvRestore and the source's annotation {Names.Seal} from Git.");
         _output.Comment("For the manifests that make the old source a standby, run:");
         _output.Verbatim($"{SiteHints.Command("standby", to, from)} --print");
     }
 
     private static JsonObject Annotation(string name, string value) =>
-        JsonPaths.Nest("metadata.annotations", new JsonObject { [$"kvoperator.io/{name}"] = value });
+        JsonPaths.Nest("metadata.annotations", new JsonObject { [name] = value });
 
     private static JsonObject With(ClusterView to, JsonNode restore, string field, JsonNode value)
     {
@@ -130,7 +135,8 @@ internal sealed class SwitchoverManifests(ClusterChange source, ClusterChange st
 
     private static JsonObject ManifestOf(ClusterView to, string name, JsonNode spec)
     {
-        JsonObject manifest = ObjectCopy.ManifestOf("kvoperator.io/v1", "KvRestore", name, to.Namespace);
+        JsonObject manifest =
+            ObjectCopy.ManifestOf(ResourceKinds.ApiVersion, ResourceKinds.Restore, name, to.Namespace);
         manifest["spec"] = spec;
         return manifest;
     }

@@ -1,5 +1,7 @@
 using System.Text.Json.Nodes;
+using Kv.Operator.Api;
 using Kv.Plugin.Clusters;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Sites;
@@ -7,12 +9,11 @@ namespace Kv.Plugin.Sites;
 /// <summary>What a switchover needs to know, whether the plugin carries it out or only prints its manifests.</summary>
 internal static class Switchovers
 {
-    private const int DefaultLeaseWaitSeconds = 300;
-
     /// <summary>From this release on, a replaced source stops by itself, and leases wait for their clients.</summary>
     private static readonly Version SelfStopping = new(10, 5);
 
-    public static JsonObject Origin(string mode = "Switchover") => JsonPaths.Nest("standby.mode", mode);
+    public static JsonObject Origin(string mode = nameof(PromotionMode.Switchover)) =>
+        JsonPaths.Nest(OriginField.StandbyMode, mode);
 
     /// <summary>The ID of the cluster that a KvRestore asks for a seal; empty before it has a plan.</summary>
     public static string SourceOf(JsonNode? restore) => RequestOf(restore) is [var id, _, _] ? id : "";
@@ -21,27 +22,30 @@ internal static class Switchovers
 
     public static bool IsDecided(JsonNode restore) => !RestorePhases.IsAwaitingConfirmation(restore);
 
-    public static bool IsConfirmed(JsonNode restore) => restore.Text("spec.confirm") == restore.Text("status.plan.id");
+    public static bool IsConfirmed(JsonNode restore) =>
+        restore.Text(RestoreField.Confirm) == restore.Text(RestoreField.PlanId);
 
     public static bool IsEarlierRelease(ClusterView cluster) =>
-        Version.TryParse(cluster.Status.Text("release"), out Version? release) && release < SelfStopping;
+        Version.TryParse(cluster.Status.Text(StatusField.Release), out Version? release) && release < SelfStopping;
 
     public static bool IsStopping(ClusterView source) =>
-        source.Status.At("archive.replacedBy") is not null || source.IsAsleep || source.Spec.IsTrue("hibernated");
+        source.Status.At(StatusField.ArchiveReplacedBy) is not null || source.IsAsleep ||
+        source.Spec.IsTrue(SpecField.Hibernated);
 
     /// <summary>The standby's KvRestores in the mode Switchover, the newest first.</summary>
     public static async Task<JsonNode[]> ListAsync(ClusterChange standby) =>
     [
         .. (await standby.Kubectl.GetAsync(ClusterView.Restores)).Items("items")
-            .Where(each => each.Text("spec.cluster") == standby.Name)
-            .Where(each => SealOf(each) != "" || each.Text("spec.from.standby.mode") == "Switchover")
+            .Where(each => each.Text(RestoreField.Cluster) == standby.Name)
+            .Where(each =>
+                SealOf(each) != "" || each.Text(RestoreField.FromStandbyMode) == nameof(PromotionMode.Switchover))
             .OrderByDescending(each => each.Time("metadata.creationTimestamp")),
     ];
 
     /// <summary>Finds the KvRestore whose seal the source has, and throws if there is none.</summary>
     public static async Task<JsonNode> OfSealAsync(ClusterView from, ClusterChange standby, JsonNode[] all)
     {
-        string seal = from.Status.Text("seal.id");
+        string seal = from.Status.Text(StatusField.SealId);
         if (Array.Find(all, each => SourceOf(each) == from.Id && SealOf(each) == seal) is { } found)
             return found;
         await RequireUnpromotedAsync(standby);
@@ -50,13 +54,13 @@ internal static class Switchovers
             : $"{from.Arguments} has the seal {seal}, but {standby.Title} has no KvRestore for it. Check that this " +
                 "is the right standby. Only if no standby was or will be promoted with that seal, lift it with " +
                 $"kubectl annotate --overwrite {Kubectl.ManagerFlag} kvc/{from.Arguments} " +
-                $"kvoperator.io/unseal=force-{seal}");
+                $"{Names.Unseal}=force-{seal}");
     }
 
     public static async Task RequireUnpromotedAsync(ClusterChange standby)
     {
         ClusterView to = await standby.ReadAsync();
-        if (to.Id != "" || to.Status.At("recovery") is not null)
+        if (to.Id != "" || to.Status.At(StatusField.Recovery) is not null)
         {
             throw new PluginException(
                 "the standby has been promoted since, so the source stays sealed. Hibernate it, unless it has " +
@@ -68,9 +72,13 @@ internal static class Switchovers
     {
         if (from.Id == "")
             throw new PluginException($"{from.Arguments} does not serve. Name the source first, and then the standby");
-        if (to.Status.Text("standby.sourceId") == "" && to.Says("Following", "False"))
-            throw new PluginException($"{to.Arguments} does not follow. {to.Condition("Following").Text("message")}");
-        if (to.Status.Text("standby.sourceId") != from.Id)
+        if (to.Status.Text(StatusField.StandbySourceId) == "" && to.Says(ConditionTypes.Following, "False"))
+        {
+            throw new PluginException(
+                $"{to.Arguments} does not follow. {to.Condition(ConditionTypes.Following).Text("message")}");
+        }
+
+        if (to.Status.Text(StatusField.StandbySourceId) != from.Id)
         {
             throw new PluginException(
                 $"{to.Arguments} is not a standby with data of the cluster {from.Id}. Check --to-context, " +
@@ -101,11 +109,11 @@ internal static class Switchovers
     /// <summary>What to tell the user once the standby takes writes.</summary>
     public static string MoveNotice(ClusterView promoted)
     {
-        long seconds = promoted.Spec.Number("standby.leaseWaitSeconds") ?? DefaultLeaseWaitSeconds;
+        long seconds = promoted.Spec.Number(SpecField.StandbyLeaseWaitSeconds) ?? StandbySpec.DefaultLeaseWaitSeconds;
         return "The standby serves now. Move the clients to it. " + (seconds > 0 && !IsEarlierRelease(promoted)
             ? $"Each lease waits at least {seconds} seconds for its first renewal there."
             : "Each lease has only its own TTL for a renewal there.");
     }
 
-    private static string[] RequestOf(JsonNode? restore) => restore.Text("status.plan.sealRequest").Split('/');
+    private static string[] RequestOf(JsonNode? restore) => restore.Text(RestoreField.PlanSealRequest).Split('/');
 }

@@ -1,5 +1,7 @@
 using System.Text.Json.Nodes;
+using Kv.Operator.Api;
 using Kv.Plugin.Clusters;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Sites;
@@ -10,14 +12,15 @@ namespace Kv.Plugin.Sites;
 /// <param name="Surplus">The standby's KvUsers that the source does not have.</param>
 internal sealed record UserCopies(IReadOnlyList<ObjectCopy> Copies, IReadOnlyList<string> Surplus)
 {
-    private const string Kind = "KvUser";
+    private const string Kind = ResourceKinds.User;
 
     public static async Task<UserCopies> ListAsync(SiteReader sites, string source, string standby)
     {
         JsonNode[] originals =
-            [.. (await ReadAsync(sites.From)).Where(each => each.Text("spec.cluster") == source && !IsRefused(each))];
+            [.. (await ReadAsync(sites.From))
+                .Where(each => each.Text(UserField.Cluster) == source && !IsRefused(each))];
         JsonNode[] inNamespace = await ReadAsync(sites.To);
-        JsonNode[] present = [.. inNamespace.Where(each => each.Text("spec.cluster") == standby)];
+        JsonNode[] present = [.. inNamespace.Where(each => each.Text(UserField.Cluster) == standby)];
         List<ObjectCopy> copies = [];
         foreach (JsonNode original in originals)
         {
@@ -28,7 +31,8 @@ internal sealed record UserCopies(IReadOnlyList<ObjectCopy> Copies, IReadOnlyLis
                 copies.Add(password);
 
             CopyState state = match is null ? CopyState.ToCreate
-                : JsonNode.DeepEquals(match.At("spec.permissions"), original.At("spec.permissions")) ? CopyState.Exists
+                : JsonNode.DeepEquals(match.At(UserField.Permissions), original.At(UserField.Permissions))
+                ? CopyState.Exists
                 : CopyState.Differs;
             string purpose = $"the permissions of {UsernameOf(original)}";
             copies.Add(new ObjectCopy(Kind, (match ?? manifest).Name(), state, purpose) { Manifest = manifest });
@@ -46,26 +50,28 @@ internal sealed record UserCopies(IReadOnlyList<ObjectCopy> Copies, IReadOnlyLis
 
     /// <summary>The source has never created such a user, so a copy would make the two sites differ.</summary>
     private static bool IsRefused(JsonNode user) =>
-        user.At("status.username") is null && user.Text("status.phase") is not ("" or "Pending" or "Ready");
+        user.At(UserField.CreatedUsername) is null &&
+        user.Text(UserField.Phase) is not ("" or UserPhases.Pending or UserPhases.Ready);
 
-    private static string UsernameOf(JsonNode user) => user.At("spec.username")?.Text() ?? user.Name();
+    private static string UsernameOf(JsonNode user) => user.At(UserField.Username)?.Text() ?? user.Name();
 
-    private static string SecretOf(JsonNode user) => user.At("spec.secret.name")?.Text() ?? user.Name();
+    private static string SecretOf(JsonNode user) => user.At(UserField.SecretName)?.Text() ?? user.Name();
 
     /// <param name="isTaken">Whether the namespace has a KvUser of that name, as when both clusters are in it.</param>
     private static JsonObject CopyOf(JsonNode original, string standby, string @namespace, bool isTaken)
     {
-        string prefix = $"{original.Text("spec.cluster")}-";
+        string prefix = $"{original.Text(UserField.Cluster)}-";
         string Rename(string name) => !isTaken ? name
             : $"{standby}-{(name.StartsWith(prefix, StringComparison.Ordinal) ? name[prefix.Length..] : name)}";
 
         JsonNode spec = original["spec"]!.DeepClone();
-        spec["cluster"] = standby;
+        spec[UserSpecField.Cluster] = standby;
         if (isTaken)
-            spec["username"] = UsernameOf(original);
-        if (spec.At("secret.name") is { } secret)
-            spec["secret"]!["name"] = Rename(secret.Text());
-        JsonObject manifest = ObjectCopy.ManifestOf("kvoperator.io/v1", Kind, Rename(original.Name()), @namespace);
+            spec[UserSpecField.Username] = UsernameOf(original);
+        if (spec.At(UserSpecField.SecretName) is { } secret)
+            spec.SetAt(UserSpecField.SecretName, Rename(secret.Text()));
+        JsonObject manifest =
+            ObjectCopy.ManifestOf(ResourceKinds.ApiVersion, Kind, Rename(original.Name()), @namespace);
         manifest["spec"] = spec;
         return manifest;
     }
@@ -74,22 +80,22 @@ internal sealed record UserCopies(IReadOnlyList<ObjectCopy> Copies, IReadOnlyLis
     /// </returns>
     private static async Task<ObjectCopy?> ComparePasswordAsync(SiteReader sites, JsonNode original, JsonNode user)
     {
-        SiteReader ofSecrets = sites.In(original.At("spec.secret.namespaceName")?.Text());
+        SiteReader ofSecrets = sites.In(original.At(UserField.SecretNamespaceName)?.Text());
         if (await ofSecrets.ReadOriginalAsync(SpecReferences.Secret, SecretOf(original)) is not { } secret)
             return null;
         JsonObject annotations = SiteReader.OwnAnnotationsOf(secret);
-        if (annotations["kvoperator.io/password-key"]?.Text() is not { } key)
+        if (annotations[Names.PasswordKey]?.Text() is not { } key)
             return null;
 
         ObjectCopy copy = await ofSecrets.CompareAsync(
             SpecReferences.Secret, secret, SecretOf(user), $"the password of {UsernameOf(user)}", key);
 
         // With the source's values, the operator would take the Secret for a backup tool's copy, and empty it.
-        annotations["kvoperator.io/user"] = $"{sites.To.Namespace}/{user.Name()}";
-        annotations["kvoperator.io/written-in"] = ofSecrets.To.Namespace;
+        annotations[Names.User] = $"{sites.To.Namespace}/{user.Name()}";
+        annotations[Names.WrittenIn] = ofSecrets.To.Namespace;
         JsonNode metadata = copy.Manifest!["metadata"]!;
         metadata["annotations"] = annotations;
-        metadata["labels"] = new JsonObject { ["app.kubernetes.io/managed-by"] = "kv-operator" };
+        metadata["labels"] = new JsonObject { [Names.ManagedBy] = Names.FieldManager };
         return copy;
     }
 }

@@ -5,7 +5,9 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Kv.Client.Tls;
 using Kv.Ctl.Terminals;
+using Kv.Operator.Api;
 using Kv.Plugin.Clusters;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Store;
@@ -28,7 +30,7 @@ internal sealed class Credentials : ICertificateReader
     /// read.</param>
     public static async Task<Credentials> FindAsync(Kubectl kubectl, ClusterView cluster, string? chosen)
     {
-        JsonNode? auth = cluster.Spec.At("auth");
+        JsonNode? auth = cluster.Spec.At(SpecField.Auth);
         JsonNode? own = chosen is null ? null : await kubectl.GetAsync($"secret/{chosen}");
         var found = new Credentials { _tls = own };
         if (cluster.UsesTls && own is null)
@@ -49,9 +51,11 @@ internal sealed class Credentials : ICertificateReader
         foreach (string name in LoginsOf(cluster))
             login ??= await kubectl.FindAsync($"secret/{name}");
         string Setting(string name, string usual) =>
-            login.Name() == auth.Text("secretName") && auth.Text(name) is { Length: > 0 } text ? text : usual;
-        string user = Setting("username", Read(login, Setting("usernameKey", "username")).TrimEnd('\r', '\n'));
-        if (Read(login, Setting("passwordKey", "password")).TrimEnd('\r', '\n') is { Length: > 0 } password)
+            login.Name() == auth.Text(AuthField.SecretName) && auth.Text(name) is { Length: > 0 } text ? text : usual;
+        string usernameKey = Setting(AuthField.UsernameKey, AuthSpec.DefaultUsernameKey);
+        string passwordKey = Setting(AuthField.PasswordKey, AuthSpec.DefaultPasswordKey);
+        string user = Setting(AuthField.Username, Read(login, usernameKey).TrimEnd('\r', '\n'));
+        if (Read(login, passwordKey).TrimEnd('\r', '\n') is { Length: > 0 } password)
             found.Login = (user, password);
         return found;
     }
@@ -73,14 +77,15 @@ internal sealed class Credentials : ICertificateReader
 
     private static IEnumerable<string> CertificatesOf(ClusterView cluster)
     {
-        JsonNode? tls = cluster.Status.At("tls.settings.client") ?? cluster.Spec.At("tls.client");
-        string[] users = [.. tls.Items("users").Select(user => user.Text())];
+        JsonNode? tls = cluster.Status.At(StatusField.TlsSettingsClient) ?? cluster.Spec.At(SpecField.TlsClient);
+        string[] users = [.. tls.Items(ClientTlsField.Users).Select(user => user.Text())];
         string SecretOf(string user) => $"{cluster.Name}-user-{user}-tls";
         if (users.Contains("root"))
             yield return SecretOf("root");
-        if (tls.Text("operatorUser") is { Length: > 0 } name)
+        if (tls.Text(ClientTlsField.OperatorUser) is { Length: > 0 } name)
             yield return SecretOf(name);
-        yield return tls.Text("secretName") is { Length: > 0 } supplied ? supplied : $"{cluster.Name}-user-tls";
+        string supplied = tls.Text(ClientTlsField.SecretName);
+        yield return supplied.Length > 0 ? supplied : $"{cluster.Name}-user-tls";
         foreach (string user in users)
             yield return SecretOf(user);
     }
@@ -88,10 +93,10 @@ internal sealed class Credentials : ICertificateReader
     /// <summary>A restored or adopted cluster has no Secret for root, because that user existed before.</summary>
     private static string[] LoginsOf(ClusterView cluster) => cluster switch
     {
-        _ when cluster.Spec.Text("auth.secretName") is { Length: > 0 } name => [name],
-        _ when cluster.Status.IsTrue("auth.managed") =>
+        _ when cluster.Spec.Text(SpecField.AuthSecretName) is { Length: > 0 } name => [name],
+        _ when cluster.Status.IsTrue(StatusField.AuthManaged) =>
             [$"{cluster.Name}-root-login", $"{cluster.Name}-operator-login"],
-        _ => cluster.UsesTls && !cluster.Spec.IsTrue("tls.client.requireClientCertificate")
+        _ => cluster.UsesTls && !cluster.Spec.IsTrue(SpecField.TlsClientRequireClientCertificate)
             ? [$"{cluster.Name}-operator-login"]
             : [],
     };

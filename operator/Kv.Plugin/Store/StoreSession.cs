@@ -10,6 +10,7 @@ using Kv.Client;
 using Kv.Client.Tls;
 using Kv.Ctl;
 using Kv.Plugin.Clusters;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Store;
@@ -41,7 +42,7 @@ internal sealed class StoreSession(ForwardedPort port, Credentials credentials, 
             .OrderBy(each => each.At("metadata.deletionTimestamp") is not null)
             .ThenBy(each => !each.Items("status.conditions").Any(
                 condition => condition.Text("type") == "Ready" && condition.Text("status") == "True"))
-            .ThenBy(each => each.Name() != cluster.Status.Text("leader")).FirstOrDefault() ??
+            .ThenBy(each => each.Name() != cluster.Status.Text(StatusField.Leader)).FirstOrDefault() ??
             throw new PluginException(
                 $"{member ?? name} has no running pod that you may list. Run kubectl kv status {cluster.Arguments}");
 
