@@ -17,7 +17,7 @@ require dotnet
 # The lock files know only Linux, so the build uses a copy of the sources. The package versions are pinned all the same.
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
-tar -cf - --exclude packages.lock.json global.json Directory.* .editorconfig node operator docs/troubleshooting.md |
+tar -cf - --exclude packages.lock.json global.json Directory.* .editorconfig node operator |
     tar -xf - -C "$scratch"
 mkdir -p "$out"
 

@@ -1,261 +1,213 @@
 using System.Text.Json.Nodes;
-using System.Text.RegularExpressions;
 using Kv.Operator.Api;
+using Kv.Plugin.Advising;
 using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
 
 namespace Kv.Plugin.Clusters;
 
-/// <param name="IsFault">False for a warning, which does not affect the exit code.</param>
-internal sealed record Finding(string Reason, string Message, string Advice, bool IsFault)
+/// <summary>Finds what is wrong with a cluster, and chooses the advice for each problem.</summary>
+internal static class Diagnosis
 {
-    /// <summary>A line to paste; null if there is none.</summary>
-    public string? Command { get; init; }
-}
-
-/// <summary>Finds what is wrong with a cluster. Most advice comes from the tables of docs/troubleshooting.md.</summary>
-internal static partial class Diagnosis
-{
-    public const string StaleStatus = "StaleStatus";
-    public const string PodsNotReady = "PodsNotReady";
-
-    /// <summary>The operator renews a status every five minutes.</summary>
+    /// <summary>A status that is older than this counts as stale, because a running operator renews each status every
+    /// five minutes.</summary>
     private static readonly TimeSpan StatusAgeMax = TimeSpan.FromMinutes(6);
 
     private static readonly TimeSpan RepairShownFor = TimeSpan.FromDays(7);
 
-    private static readonly string[] BackupConditions =
-        [ConditionTypes.BackupReady, ConditionTypes.DestinationReady, ConditionTypes.CopyDestinationReady,
-            ConditionTypes.CopyReady, ConditionTypes.ArchiveReady, ConditionTypes.ArchiveVerified];
-
-    private const string CheckOperator = "Check that the operator runs and watches this namespace.";
-
-    /// <summary>The conditions to report, the most urgent first. NAME stands for the name and namespace.</summary>
-    private static readonly (string Type, string Status, bool IsFault, string Advice)[] Watched =
-    [
-        (ConditionTypes.Available, "False", true, ""),
-        (ConditionTypes.Degraded, "True", true, ""),
-        (ConditionTypes.SpecValid, "False", true, ""),
-        (ConditionTypes.MemberUnreachable, "True", true,
-            "If its node runs, check the NetworkPolicies, DNS and certificates."),
-        (ConditionTypes.Following, "False", true, "Follow the message, and read the log of the standby's pod."),
-        (ConditionTypes.Promotable, "False", false, "Correct this now, before you need the standby."),
-        (ConditionTypes.Promotable, "True", false, "A promotion would work, but correct this first if you can."),
-        (ConditionTypes.SourceNotified, "False", false,
-            "The old source does not stop by itself, so hibernate it. Allow writing below replaced/ in its archive, " +
-            "or remove spec.standby."),
-        (ConditionTypes.AuthorityLost, "True", false, "Give clients their new certificates, and the new CA."),
-        (ConditionTypes.StorageReady, "False", false, "Check the members' PVCs with kubectl describe pvc."),
-        (ConditionTypes.StorageReady, "True", false, "Follow the message."),
-        (ConditionTypes.BackupReady, "False", false, "Run kubectl kv backups NAME, and correct the cause."),
-        (ConditionTypes.DestinationReady, "False", false, "Correct the destination in spec.snapshots, or its rights."),
-        (ConditionTypes.CopyDestinationReady, "False", false, "Correct spec.snapshots.copyTo, or its rights."),
-        (ConditionTypes.CopyReady, "False", false, "Run kubectl kv backups NAME."),
-        (ConditionTypes.ArchiveReady, "False", false, "Read the log of the archiver's pod."),
-        (ConditionTypes.ArchiveReady, "True", false,
-            "Restores still work, but the archive grows until you correct this."),
-        (ConditionTypes.ArchiveVerified, "False", false, "Take a snapshot now, with kubectl kv snapshot NAME."),
-        .. BackupConditions.Select(type => (type, "Unknown", false, "Do not rely on this backup until this is True.")),
-        (ConditionTypes.ForeignBackups, "True", false, "If this cluster should have their data, restore one of them."),
-        (ConditionTypes.DeletionProtected, "False", false,
-            "Install the operator's chart with deletionProtection: true."),
-        (ConditionTypes.Paused, "True", false, "The operator repairs nothing until you set spec.paused to false."),
-        (ConditionTypes.LeaderPreferred, "False", false,
-            "If this lasts, check spec.preferredLeaderZones and the members there."),
-        (ConditionTypes.FaultTolerant, "False", false,
-            "Add nodes or zones, and spread the members with spec.scheduling."),
-        (ConditionTypes.Open, "True", false, "Set spec.tls.peer, and spec.tls.client.requireClientCertificate."),
-    ];
-
-    private static readonly Dictionary<string, string> Commands = new()
+    /// <summary>Lists each of the cluster's problems once, with the serious problems before the warnings.</summary>
+    public static IReadOnlyList<Finding> Of(ClusterView cluster, MemberPods pods, DateTimeOffset now)
     {
-        [Reasons.QuorumLost] =
-            "Bring back the members' nodes and volumes. If you cannot, run kubectl kv recover NAME. " +
-            "If their files are damaged, use kubectl kv restore, or without a backup kubectl kv accept.",
-        [Reasons.DataLost] = "Run kubectl kv backups NAME, then kubectl kv restore NAME.",
-        [Reasons.SourceSilent] =
-        "Check the source and its archiver. If it is lost, run kubectl kv promote NAME --force.",
-        [Reasons.SecretMissing] = "Create the Secret that the message names, or correct its name in the spec.",
-        [Reasons.ClaimMissing] = "Create the PVC that the message names, or correct its name in the spec.",
-        [Reasons.LowSpace] = "Expand the volumes, or run kubectl kv top NAME and delete keys.",
-        [Reasons.LowMemory] = "Raise the memory that the message names, or run kubectl kv top NAME and delete keys.",
-        [Reasons.StoreFull] = "Raise the limit that the message names. Or run kubectl kv top NAME, and delete keys.",
-    };
+        Finding[] all =
+        [
+            .. OfMembers(cluster, pods, now),
+            .. OfStatusAge(cluster, now),
+            .. OfConditions(cluster),
+            .. OfAuthentication(cluster),
+            .. OfOldSource(cluster),
+            .. OldKeys.Find(cluster),
+        ];
+        return [.. all.OrderByDescending(each => each.IsFault).DistinctBy(each => (each.Reason, each.Message))];
+    }
 
-    private static readonly Lazy<Dictionary<string, string>> Manual = new(ReadManual);
-
-    public static IReadOnlyList<Finding> Of(ClusterView cluster, MemberPods pods, DateTimeOffset now) =>
-    [
-        .. OfMembers(cluster, pods, now).Concat(Find(cluster, now)).Concat(OfAuthentication(cluster))
-            .Concat(OfOldSource(cluster)).Concat(OldKeys.Find(cluster)).OrderByDescending(each => each.IsFault)
-            .DistinctBy(each => (each.Reason, each.Message)),
-    ];
-
-    /// <summary>A standby takes no backups before its promotion, so there are none to doubt.</summary>
+    /// <summary>Whether any condition about the backups is False or Unknown. The answer is always false for a standby,
+    /// because a standby takes no backups before its promotion.</summary>
     public static bool DoubtsBackups(ClusterView cluster) =>
         !cluster.IsStandby &&
-        BackupConditions.Any(type => cluster.Condition(type) is not null && !cluster.Says(type));
+        ConditionAdvice.BackupTypes.Any(type => cluster.Condition(type) is not null && !cluster.Says(type));
 
-    public static string? AdviceFor(string reason) =>
-        Commands.GetValueOrDefault(reason) ?? Manual.Value.GetValueOrDefault(reason);
+    /// <summary>Whether the problem means that the cluster's status no longer describes the cluster.</summary>
+    public static bool ShowsOutdatedStatus(Finding finding) =>
+        finding.Reason == ProblemAdvice.StaleStatus.Reason || finding.Reason == ProblemAdvice.PodsNotReady.Reason;
 
     private static IEnumerable<Finding> OfMembers(ClusterView cluster, MemberPods pods, DateTimeOffset now)
     {
-        if (cluster.Members.Where(pods.Contradicts).Select(each => each.Text(MemberField.Name))
-            .ToArray() is [_, ..] names)
+        string[] unready = [.. cluster.Members.Where(pods.Contradicts).Select(each => each.Text(MemberField.Name))];
+        if (unready.Length > 0)
         {
-            yield return new Finding(
-                PodsNotReady,
-                $"The status is out of date. These members have no ready pod: {string.Join(", ", names)}.",
-                $"Check their pods and nodes. {CheckOperator}",
-                true);
+            yield return Finding.Serious(
+                ProblemAdvice.PodsNotReady,
+                $"The status is out of date. These members have no ready pod: {string.Join(", ", unready)}.");
         }
 
         foreach (JsonNode member in cluster.Members)
         {
+            string name = member.Text(MemberField.Name);
             if (member.Text(MemberField.DamagedFile) is { Length: > 0 } file)
             {
-                yield return new Finding(
-                    "FileDamaged",
-                    $"The {file} of {member.Text(MemberField.Name)} is damaged or gone, so it may not start again.",
-                    "Take a snapshot now. Then delete its PVC, and it serves until it is replaced.",
-                    true);
+                yield return Finding.Serious(
+                    ProblemAdvice.FileDamaged, $"The {file} of {name} is damaged or gone, so it may not start again.");
             }
 
-            if (now - member.Time(MemberField.RepairedAt) is not { } age || age > RepairShownFor)
-                continue;
-            yield return new Finding(
-                "MemberRepaired",
-                $"{member.Text(MemberField.Name)} repaired its damaged database or log {Screen.Age(age)} ago.",
-                "Read its log, and check its disk and its node's memory.",
-                false);
+            TimeSpan? sinceRepair = now - member.Time(MemberField.RepairedAt);
+            if (sinceRepair <= RepairShownFor)
+            {
+                yield return Finding.Warning(
+                    ProblemAdvice.MemberRepaired,
+                    $"{name} repaired its damaged database or log {Screen.Age(sinceRepair)} ago.");
+            }
         }
     }
 
-    private static IEnumerable<Finding> Find(ClusterView cluster, DateTimeOffset now)
+    private static IEnumerable<Finding> OfStatusAge(ClusterView cluster, DateTimeOffset now)
     {
-        // The API server fills in the defaults of a status, so even a new cluster has one.
+        // The API server fills in the defaults of a status, so even a new cluster has a status. Only the operator
+        // writes a phase.
         if (cluster.Status.At(StatusField.Phase) is null)
-            yield return new Finding("NoStatus", "The operator has not seen this cluster yet.", CheckOperator, true);
-        if (now - cluster.Status.Time(StatusField.ObservedAt) is { } age && age > StatusAgeMax)
-            yield return new Finding(StaleStatus, $"This status is {Screen.Age(age)} old.", CheckOperator, true);
-        foreach ((string type, string status, bool isFault, string advice) in Watched)
+            yield return Finding.Serious(ProblemAdvice.NoStatus, "The operator has not seen this cluster yet.");
+
+        TimeSpan? age = now - cluster.Status.Time(StatusField.ObservedAt);
+        if (age > StatusAgeMax)
+            yield return Finding.Serious(ProblemAdvice.StaleStatus, $"This status is {Screen.Age(age)} old.");
+    }
+
+    private static IEnumerable<Finding> OfConditions(ClusterView cluster)
+    {
+        foreach (ConditionAdvice condition in ConditionAdvice.All.Where(each => cluster.Says(each.Type, each.Status)))
         {
-            if (!cluster.Says(type, status))
-                continue;
-            JsonNode?[] entries = type == ConditionTypes.Degraded ? cluster.Problems : [cluster.Condition(type)];
+            // The condition Degraded names only one problem, and status.problems lists all of them.
+            JsonNode?[] entries =
+                condition.Type == ConditionTypes.Degraded ? cluster.Problems : [cluster.Condition(condition.Type)];
             foreach (JsonNode? entry in entries)
             {
                 string reason = entry.Text("reason");
-                if (IsExpected(cluster, type, reason))
-                    continue;
-                string title = isFault ? reason : $"{type}={status} ({reason})";
-                var finding = new Finding(title, entry.Text("message"), AdviceOn(cluster, reason, advice), isFault)
-                {
-                    Command = reason == Reasons.Replaced && cluster.IsAsleep
-                        ? SiteHints.CommandToFollowFrom(cluster)
-                        : NextCommands.For(reason, cluster.Name, cluster.Scope),
-                };
-                yield return AwaitsResume(cluster, reason) ? WithResume(finding, cluster) : finding;
+                if (!NeedsNoReport(cluster, condition.Type, reason))
+                    yield return Describe(cluster, condition, reason, entry.Text("message"));
             }
         }
     }
 
-    private static bool AwaitsResume(ClusterView cluster, string reason) =>
+    private static Finding Describe(ClusterView cluster, ConditionAdvice condition, string reason, string message)
+    {
+        string title = condition.IsFault ? reason : $"{condition.Type}={condition.Status} ({reason})";
+        if (IsHeldUpByPause(cluster, reason))
+        {
+            const string Resume = "The operator does nothing while the cluster is paused. Let it go on:";
+            return new Finding(title, message, Resume, condition.IsFault)
+            {
+                Command = $"kubectl patch kvcluster {cluster.Arguments} {Kubectl.ManagerFlag} " +
+                    """--type merge -p '{"spec":{"paused":false}}'""",
+            };
+        }
+
+        bool isStoppedSource = reason == Reasons.Replaced && cluster.IsAsleep;
+        return new Finding(title, message, ChooseAdvice(cluster, condition, reason), condition.IsFault)
+        {
+            Command = isStoppedSource
+                ? SiteHints.CommandToFollowFrom(cluster)
+                : NextCommands.For(reason, cluster.Name, cluster.Scope),
+        };
+    }
+
+    /// <summary>Whether the operator would handle the problem by itself if the cluster were not paused.</summary>
+    private static bool IsHeldUpByPause(ClusterView cluster, string reason) =>
         cluster.Says(ConditionTypes.Paused) &&
         reason is Reasons.MemberDown or Reasons.MemberReplacing or Reasons.Replaced;
 
-    private static Finding WithResume(Finding finding, ClusterView cluster) => finding with
-    {
-        Advice = "The operator does nothing while the cluster is paused. Let it go on:",
-        Command = $"kubectl patch kvcluster {cluster.Arguments} {Kubectl.ManagerFlag} " +
-            """--type merge -p '{"spec":{"paused":false}}'""",
-    };
-
-    // A cluster that a person has hibernated matches its spec, so the operator lists no problem.
+    /// <summary>Warns of a hibernated cluster that a standby has replaced. If a person hibernated that cluster, it
+    /// matches its spec, and so the operator lists no problem.</summary>
     private static IEnumerable<Finding> OfOldSource(ClusterView cluster)
     {
-        if (!cluster.IsReplaced || !cluster.IsAsleep ||
-            cluster.Problems.Any(each => each.Text("reason") == Reasons.Replaced))
-        {
+        if (!cluster.IsReplaced || !cluster.IsAsleep || HasProblem(cluster, Reasons.Replaced))
             yield break;
-        }
-
         yield return new Finding(
-            Reasons.Replaced, "Awake, it could be a second writer.", "Make this site a standby.", false)
+            Reasons.Replaced, "Awake, it could be a second writer.", "Make this site a standby.", IsFault: false)
         {
             Command = SiteHints.CommandToFollowFrom(cluster),
         };
     }
 
-    // The operator only waits for this, but the cluster is open to all clients meanwhile.
+    /// <summary>Reports that the spec asks for authentication which is still off. The operator lists no problem while
+    /// it waits to turn authentication on, although all clients can reach the data meanwhile.</summary>
     private static IEnumerable<Finding> OfAuthentication(ClusterView cluster)
     {
-        // Restored data can have authentication on before the operator has a user there.
-        if (cluster.Problems.Any(each => each.Text("reason") == Reasons.AccessDenied))
+        // AccessDenied means that authentication is on, whatever the status says. Restored data can have
+        // authentication on before the operator has a user there.
+        if (HasProblem(cluster, Reasons.AccessDenied))
             yield break;
 
         bool isAwaited = cluster.Spec.IsTrue(SpecField.AuthEnabled) && !cluster.Status.IsTrue(StatusField.AuthEnabled);
-        if (isAwaited && cluster.Says(ConditionTypes.Available) &&
-            cluster.Status.Text(StatusField.AuthMessage) is { Length: > 0 } cause)
+        string cause = cluster.Status.Text(StatusField.AuthMessage);
+        if (isAwaited && cluster.Says(ConditionTypes.Available) && cause.Length > 0)
         {
             string message = $"The spec asks for authentication, but it is still off. {cause}";
-            yield return new Finding("AuthenticationOff", message, "Follow the message, or correct spec.auth.", true)
-            {
-                Command = cluster.EditCommand,
-            };
+            Finding finding = Finding.Serious(ProblemAdvice.AuthenticationOff, message);
+            yield return finding with { Command = cluster.EditCommand };
         }
     }
 
-    private static bool IsExpected(ClusterView cluster, string type, string reason)
+    /// <summary>Whether a condition's reason describes a normal state, or would distract from a worse problem.
+    /// </summary>
+    private static bool NeedsNoReport(ClusterView cluster, string type, string reason)
     {
-        if (reason is Reasons.Forming or Reasons.Hibernated or Reasons.NoneYet or Reasons.Starting or Reasons.Prepared)
+        if (reason is Reasons.Forming or Reasons.Hibernated or Reasons.NoneYet or Reasons.Starting)
             return true;
 
-        // While StorageReady is true, any reason but this one is a warning.
-        if (reason == Reasons.AllBound)
+        // Promotable, StorageReady and ArchiveReady can carry a warning while they are true. These are their reasons
+        // when there is nothing to warn of.
+        if (reason is Reasons.Prepared or Reasons.AllBound)
             return true;
         if (type == ConditionTypes.ArchiveReady && reason == Reasons.Archiving)
             return true;
-        if ((cluster.IsAsleep || cluster.IsStandby) && reason is Reasons.Suspended or Reasons.Standby)
+
+        bool isIdleOnPurpose = cluster.IsAsleep || cluster.IsStandby;
+        if (isIdleOnPurpose && reason is Reasons.Suspended or Reasons.Standby)
             return true;
 
         // Without a quorum, advice about a single member or about the number of members would be misleading.
-        return cluster.Says(ConditionTypes.Available, "False") &&
-            (type == ConditionTypes.FaultTolerant || reason == Reasons.MemberDown);
+        bool concernsMembers = type == ConditionTypes.FaultTolerant || reason == Reasons.MemberDown;
+        return concernsMembers && cluster.Says(ConditionTypes.Available, "False");
     }
 
-    private static string AdviceOn(ClusterView cluster, string reason, string general) => reason switch
+    /// <summary>Returns the most specific advice: first for the cluster's present state, then for the reason, and last
+    /// for the condition.</summary>
+    private static string ChooseAdvice(ClusterView cluster, ConditionAdvice condition, string reason)
+    {
+        if (AdviceForState(cluster, reason) is { } specific)
+            return specific;
+        string steps = Advice.For(reason) ?? condition.Steps?.Plain ?? "";
+        return steps.Replace(AdviceText.ClusterPlaceholder, cluster.Arguments, StringComparison.Ordinal);
+    }
+
+    /// <summary>Returns advice that depends on the cluster's state, or null if the reason's usual advice applies.
+    /// </summary>
+    private static string? AdviceForState(ClusterView cluster, string reason) => reason switch
     {
         Reasons.QuorumLost when cluster.Status.At(StatusField.Recovery) is not null =>
             "A restore has stopped the members. Follow it with kubectl get kvr.",
         Reasons.QuorumLost or Reasons.DataLost when cluster.IsReplaced =>
             "A standby has replaced this cluster. While that site serves, a recovery here makes a second writer.",
-        Reasons.QuorumLost when cluster.Problems.Any(each => IsCuredWithoutRecovery(each.Text("reason"))) =>
+        Reasons.QuorumLost when HasProblem(cluster, Reasons.PodImageMissing, Reasons.PodOutOfMemory) =>
             "First cure the faults of the pods below, which needs no recovery. Then look at the status again.",
         Reasons.Sealed when cluster.IsSealed =>
             "Check the standby's status. Then run the switchover again, to finish it or with --call-off.",
         Reasons.TooFewMembers when cluster.Spec.Number(SpecField.Replicas) >= 3 =>
             "Wait for the missing members to join. If a pod is Pending, give it a node.",
         Reasons.TooFewMembers => "Run at least three members.",
-        _ => (AdviceFor(reason) ?? general).Replace("NAME", cluster.Arguments, StringComparison.Ordinal),
+        _ => null,
     };
 
-    private static bool IsCuredWithoutRecovery(string reason) =>
-        reason is Reasons.PodImageMissing or Reasons.PodOutOfMemory;
-
-    private static Dictionary<string, string> ReadManual()
-    {
-        using var reader =
-            new StreamReader(typeof(Diagnosis).Assembly.GetManifestResourceStream("troubleshooting.md")!);
-        return ReasonRow().Matches(reader.ReadToEnd()).DistinctBy(row => row.Groups[1].Value)
-            .ToDictionary(row => row.Groups[1].Value, row => Markdown().Replace(row.Groups[2].Value, "$1"));
-    }
-
-    [GeneratedRegex(@"^\| `(\w+)` \| [^|]+ \| ([^|]+) \|\r?$", RegexOptions.Multiline)]
-    private static partial Regex ReasonRow();
-
-    [GeneratedRegex(@"\[([^\]]*)\]\([^)]*\)|`|\*\*")]
-    private static partial Regex Markdown();
+    private static bool HasProblem(ClusterView cluster, params string[] reasons) =>
+        cluster.Problems.Any(each => reasons.Contains(each.Text("reason")));
 }

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Kv.Plugin.Advising;
 using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 
@@ -7,11 +8,9 @@ namespace Kv.Plugin.Clusters;
 /// <summary>The private keys that older backups need, and that the identity Secret lacks.</summary>
 internal static class OldKeys
 {
-    public static IEnumerable<Finding> Find(ClusterView cluster) => MissingIn(cluster).Select(key => new Finding(
-        "BackupKeyMissing",
-        $"Older backups need the private key of {key}, which the identity Secret lacks.",
-        "Add it to the Secret as another line.",
-        false));
+    public static IEnumerable<Finding> Find(ClusterView cluster) => MissingIn(cluster).Select(key => Finding.Warning(
+        ProblemAdvice.BackupKeyMissing,
+        $"Older backups need the private key of {key}, which the identity Secret lacks."));
 
     public static bool Lock(ClusterView cluster, JsonNode snapshot) =>
         snapshot.Items(SnapshotField.DestinationEncryptionRecipients).Concat(snapshot.Items(SnapshotField.Recipients))

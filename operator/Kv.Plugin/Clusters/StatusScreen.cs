@@ -19,7 +19,7 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         IReadOnlyList<Finding> findings = Diagnosis.Of(cluster, present, now);
         bool isWell = !findings.Any(each => each.IsFault);
         long members = Math.Max(cluster.Spec.Number(SpecField.Replicas) ?? 0, cluster.Members.Length);
-        bool isOutdated = findings.Any(each => each.Reason is Diagnosis.StaleStatus or Diagnosis.PodsNotReady);
+        bool isOutdated = findings.Any(Diagnosis.ShowsOutdatedStatus);
         string phase = isOutdated ? "Unknown" : cluster.Status.At(StatusField.Phase)?.Text() ?? "Unknown";
         screen.Line(
             $"{cluster.Namespace}/{cluster.Name}: {phase}, {present.ReadyCount} of {members} ready",

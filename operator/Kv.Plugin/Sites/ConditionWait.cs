@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Kv.Operator.Api;
+using Kv.Plugin.Advising;
 using Kv.Plugin.Clusters;
 using Kv.Plugin.Kube;
 
@@ -9,6 +10,8 @@ namespace Kv.Plugin.Sites;
 /// <summary>Waits for conditions of a cluster, and stops once waiting is unlikely to help.</summary>
 internal static class ConditionWait
 {
+    private const string NoStatus = nameof(ProblemAdvice.NoStatus);
+
     /// <returns>Null once the archive is ready. Otherwise, the condition that says why it is not.</returns>
     public static Task<JsonNode?> ForArchiveAsync(ClusterChange source) =>
         RunAsync(source, cluster => FirstUnmet(cluster, ConditionTypes.ArchiveReady));
@@ -59,7 +62,7 @@ internal static class ConditionWait
         Reasons.Starting or Reasons.CatchingUp or Reasons.Behind => TimeSpan.MaxValue,
 
         // A pod may wait for its image, or for a new node.
-        Reasons.PodNotRunning or Reasons.MemberUntried or Reasons.ArchiveUntried or Reasons.NoData or "NoStatus" =>
+        Reasons.PodNotRunning or Reasons.MemberUntried or Reasons.ArchiveUntried or Reasons.NoData or NoStatus =>
             TimeSpan.FromMinutes(5),
         _ => TimeSpan.FromMinutes(1),
     };
@@ -71,6 +74,6 @@ internal static class ConditionWait
             return null;
         return cluster.IsObserved && cluster.Condition(type) is { } condition
             ? condition
-            : new JsonObject { ["reason"] = "NoStatus", ["message"] = $"The operator has not reported {type} yet." };
+            : new JsonObject { ["reason"] = NoStatus, ["message"] = $"The operator has not reported {type} yet." };
     }
 }

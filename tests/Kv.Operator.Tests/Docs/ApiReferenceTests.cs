@@ -19,6 +19,10 @@ public sealed partial class ApiReferenceTests
         MustBeCurrentAsync("docs/reference/metrics.md", MetricReference.Write());
 
     [Fact]
+    public Task The_troubleshooting_tables_are_up_to_date() =>
+        MustBeCurrentAsync(TroubleshootingTables.Page, TroubleshootingTables.Write());
+
+    [Fact]
     public void Every_annotation_label_and_finalizer_is_in_the_reference()
     {
         string page = DocPage.All.Single(each => each.Name == "docs/reference/annotations.md").Text;

@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Tests.Programs;
+using Kv.Plugin.Advising;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Docs;
@@ -10,19 +11,18 @@ namespace Kv.Operator.Tests.Docs;
 public sealed class ManualTests
 {
     [Fact]
-    public void Every_finding_of_the_plugin_has_a_row_with_its_steps()
+    public void Every_problem_that_blocks_the_operator_or_that_the_plugin_finds_has_a_row_with_its_steps()
     {
-        string source = string.Concat(
-            Directory.GetFiles(Path.Combine(ChartFiles.Root, "operator/Kv.Plugin/Clusters")).Select(File.ReadAllText));
-        string[] findings = Find(source, @"new Finding\(\s*""?([A-Z]\w+)");
-        string[] conditions = Find(source, @"\(""(\w+)"", ""(?:True|False)"", (?:true|false),\s+""\w");
-        string[] obstacles = Enum.GetNames<BlockReason>();
-        string firstCells = string.Concat(Find(TextOf("docs/troubleshooting.md"), @"(?m)^\|([^|]+)\|"));
+        string[] foundByPlugin =
+        [
+            .. typeof(ProblemAdvice).GetProperties().Where(each => each.PropertyType == typeof(ProblemAdvice))
+                .Select(each => each.Name),
+        ];
+        string firstCells = string.Concat(Find(TextOf(TroubleshootingTables.Page), @"(?m)^\|([^|]+)\|"));
 
-        Assert.Contains("BackupKeyMissing", findings);
-        Assert.Contains("BackupReady", conditions);
+        Assert.Contains("BackupKeyMissing", foundByPlugin);
         Assert.All(
-            findings.Concat(conditions).Concat(obstacles),
+            foundByPlugin.Concat(Enum.GetNames<BlockReason>()),
             name => Assert.Contains($"`{name}`", firstCells, StringComparison.Ordinal));
     }
 

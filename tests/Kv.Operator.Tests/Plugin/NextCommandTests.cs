@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Kv.Operator.Clusters.Model;
+using Kv.Plugin.Advising;
 using Kv.Plugin.Clusters;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
@@ -22,7 +23,7 @@ public sealed class NextCommandTests
 
         Assert.All(reasons, reason =>
         {
-            Assert.NotNull(Diagnosis.AdviceFor(reason));
+            Assert.NotNull(Advice.For(reason));
             Assert.Matches("^kubectl .* -n shop( |$)", NextCommands.For(reason, "demo", "-n shop") ?? reason);
         });
     }

@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Recording;
 using Kv.Operator.Tests.Plugin;
-using Kv.Plugin.Clusters;
+using Kv.Plugin.Advising;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
@@ -78,7 +78,7 @@ public sealed partial class ReasonTests
         }
 
         Assert.All(Documented().Where(each => each is ("Degraded", not "AllMembersServe")), each =>
-            Assert.NotNull(Diagnosis.AdviceFor(each.Reason)));
+            Assert.NotNull(Advice.For(each.Reason)));
     }
 
     private static async Task<HashSet<(string Type, string Reason)>> GivenAsync() =>
