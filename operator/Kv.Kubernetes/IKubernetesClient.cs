@@ -8,7 +8,7 @@ namespace Kv.Kubernetes;
 /// read the object before retrying.</summary>
 public interface IKubernetesClient : IDisposable
 {
-    /// <summary>Returns null if the object does not exist.</summary>
+    /// <summary>Reads an object from the API server. Returns null if the object does not exist.</summary>
     Task<TEntity?> GetAsync<TEntity>(
         string name,
         string? @namespace = null,
@@ -33,7 +33,7 @@ public interface IKubernetesClient : IDisposable
         CancellationToken cancellationToken = default)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>;
 
-    /// <summary>Patches an object. An apply patch creates it if it is missing.</summary>
+    /// <summary>Patches an object. A server-side apply patch also creates the object if it is missing.</summary>
     Task<TEntity> PatchAsync<TEntity>(
         string name,
         string? @namespace,

@@ -21,7 +21,9 @@ public static class KubernetesClientExtensions
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
         client.ListAllAsync<TEntity>(options, entity => entity, cancellationToken);
 
-    /// <param name="prepare">Gets each object before the next page is read, and can make it smaller.</param>
+    /// <summary>Reads all pages of a list, and lets the caller shrink the objects on the way.</summary>
+    /// <param name="prepare">Is called for each object before the next page is read, and can remove parts of the object
+    /// to save memory.</param>
     public static async Task<KubernetesList<TEntity>> ListAllAsync<TEntity>(
         this IKubernetesClient client,
         ListOptions options,

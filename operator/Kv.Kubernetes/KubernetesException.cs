@@ -10,7 +10,8 @@ public sealed class KubernetesException(V1Status status, string request)
 {
     public V1Status Status { get; } = status;
 
-    /// <summary>One of <see cref="StatusReason"/>.</summary>
+    /// <summary>The server's reason for the error, which is one of the constants in
+    /// <see cref="StatusReason"/>.</summary>
     public string Reason => Status.Reason ?? StatusReason.Unknown;
 
     /// <summary>The HTTP status.</summary>
@@ -23,13 +24,13 @@ public sealed class KubernetesException(V1Status status, string request)
 
     public bool IsAlreadyExists => Reason == StatusReason.AlreadyExists;
 
-    /// <summary>The object has changed since it was read; read it again.</summary>
+    /// <summary>Whether the object has changed since it was read, so that the caller must read it again.</summary>
     public bool IsConflict => Code == HttpStatusCode.Conflict && !IsAlreadyExists;
 
-    /// <summary>The requested resource version has expired; list again.</summary>
+    /// <summary>Whether the requested resource version has expired, so that the caller must list again.</summary>
     public bool IsGone => Code == HttpStatusCode.Gone || Reason is StatusReason.Expired or StatusReason.Gone;
 
-    /// <summary>The object failed validation, so a retry will fail too.</summary>
+    /// <summary>Whether the object failed validation, so that a retry with the same object would fail too.</summary>
     public bool IsInvalid => Code == HttpStatusCode.UnprocessableEntity;
 
     public bool IsForbidden => Code == HttpStatusCode.Forbidden;
@@ -37,7 +38,7 @@ public sealed class KubernetesException(V1Status status, string request)
     /// <summary>Whether the request itself was rejected, so that an immediate retry would fail too.</summary>
     public bool IsRefusal => IsInvalid || IsForbidden || Code == HttpStatusCode.BadRequest;
 
-    /// <summary>Whether the server or one of its webhooks is at fault, rather than the request.</summary>
+    /// <summary>Whether the error lies with the server or one of its webhooks, rather than with the request.</summary>
     public bool IsServerFault => (int)Code >= 500;
 
     /// <summary>Whether the object would exceed a ResourceQuota. The server reports this only in the message text.

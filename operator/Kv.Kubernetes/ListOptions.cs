@@ -3,7 +3,7 @@ namespace Kv.Kubernetes;
 /// <summary>Options of a list request.</summary>
 public sealed record ListOptions
 {
-    /// <summary>Null for all namespaces and for cluster-scoped kinds.</summary>
+    /// <summary>The namespace to list. It is null for all namespaces, and for cluster-scoped kinds.</summary>
     public string? Namespace { get; init; }
 
     public string? LabelSelector { get; init; }
@@ -15,7 +15,8 @@ public sealed record ListOptions
 
     public string? Continue { get; init; }
 
-    /// <summary>Null for the latest state; "0" allows any cached state.</summary>
+    /// <summary>How fresh the list must be. Null asks for the latest state, and "0" allows any state that the API
+    /// server has cached.</summary>
     public string? ResourceVersion { get; init; }
 
     /// <summary>Whether to fetch only metadata, for example to detect changes to Secrets without holding their

@@ -1,13 +1,14 @@
 namespace Kv.Kubernetes;
 
-/// <summary>Marks a reconcile that no change has asked for: one at the start, or after a long requeue delay. Such work
-/// waits for the rest, in the queue and at the limit on API requests. The mark follows the reconcile's own calls.
-/// </summary>
+/// <summary>Says whether the current reconcile is routine. A reconcile is routine if no change has asked for it, but
+/// only the start of the process or a long requeue delay. Routine work waits for urgent work, both in the queue and at
+/// the limit on API requests. The flag flows with the reconcile's own asynchronous calls.</summary>
 public static class RoutineWork
 {
     private static readonly AsyncLocal<bool> Mark = new();
 
-    /// <summary>A reconcile that finds something to repair sets this to false.</summary>
+    /// <summary>Whether the calling code runs within a routine reconcile. A reconcile that finds something to repair
+    /// sets this to false, so that its further requests are urgent.</summary>
     public static bool IsCurrent
     {
         get => Mark.Value;

@@ -8,6 +8,7 @@ public enum WatchEventType
     /// <summary>The object was deleted or no longer matches the selector. The event carries its last state.</summary>
     Deleted,
 
-    /// <summary>A progress notification. The object contains only a resource version.</summary>
+    /// <summary>The event only reports the watch's progress. Its object contains nothing but a resource
+    /// version.</summary>
     Bookmark,
 }

@@ -15,6 +15,6 @@ public sealed record WriteOptions
     /// <summary>Whether to run validation and admission without storing the result.</summary>
     public bool DryRun { get; init; }
 
-    /// <summary>"status", or null for the object itself.</summary>
+    /// <summary>The subresource to write, such as "status". If this is null, the object itself is written.</summary>
     public string? Subresource { get; init; }
 }

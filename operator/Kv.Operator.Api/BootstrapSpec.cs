@@ -29,10 +29,12 @@ public sealed class BootstrapSpec : ApiModel
     "set exactly one of name, location, newest and archive in spec.bootstrap.fromSnapshot")]
 public sealed class SnapshotSource : ApiModel
 {
-    /// <summary>More revisions than any cluster writes between two snapshots.</summary>
+    /// <summary>The default amount by which a restore raises the revision. No cluster writes this many revisions
+    /// between two snapshots.</summary>
     public const long DefaultBump = 1_000_000_000;
 
-    /// <summary>JSON numbers are exact up to a little above this.</summary>
+    /// <summary>The highest revision that a restore may begin with. Clients that read JSON numbers as doubles lose
+    /// precision a little above this value.</summary>
     public const long NewRevisionMax = 9_000_000_000_000_000;
 
     [Pattern(Patterns.ObjectName)]

@@ -15,12 +15,12 @@ public static class CrdFiles
         Unobserved(CrdGenerator.Of<V1KvRestore>()),
     ];
 
-    /// <summary>File names and contents.</summary>
+    /// <summary>Returns the name and the YAML text of each CRD file.</summary>
     public static IEnumerable<(string Name, string Text)> All() => Definitions.Select(definition =>
         ($"{definition.Metadata.Name!.Split('.')[0]}.yaml", ToYaml(definition)));
 
-    /// <summary>Helm and Flux consider an object without a status ready. With this default, they wait until the
-    /// operator has seen it.</summary>
+    /// <summary>Gives a kind's status the default observedGeneration 0. Helm and Flux consider an object without a
+    /// status ready, but with this default they wait until the operator has seen the object.</summary>
     private static V1CustomResourceDefinition Unobserved(V1CustomResourceDefinition definition)
     {
         definition.Spec.Versions!.Single().Schema!.OpenAPIV3Schema!.Properties!["status"].DefaultProperty =

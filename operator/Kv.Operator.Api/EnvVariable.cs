@@ -18,7 +18,8 @@ namespace Kv.Operator.Api;
     "spec.env: an endpoint must be an http or https URL, such as http://collector.observability:4317")]
 public sealed class EnvVariable : ApiModel
 {
-    /// <summary>The prefix of the telemetry variables, which only a member's server gets.</summary>
+    /// <summary>The prefix of the OpenTelemetry variables. Only the kv-node container of a member gets these
+    /// variables.</summary>
     public const string Prefix = "OTEL_";
 
     [Required]

@@ -24,7 +24,7 @@ public sealed class KvAdoptionStatus : ApiModel
     public DateTime? AdoptedAt { get; set; }
 }
 
-/// <summary>An original member of an adopted etcd cluster.</summary>
+/// <summary>One of the etcd members that a cluster had before the operator began to adopt it.</summary>
 public sealed class KvForeignMemberStatus : ApiModel
 {
     [Description("Member ID, in hexadecimal.")]

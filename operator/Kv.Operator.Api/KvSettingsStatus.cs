@@ -4,7 +4,8 @@ using Kv.Kubernetes.Entities;
 
 namespace Kv.Operator.Api;
 
-/// <summary>The settings are kept as JSON text, which the API server neither prunes nor fills with defaults.</summary>
+/// <summary>The settings that the operator remembers, so that it can go back to them. They are kept as JSON text,
+/// because the API server neither prunes a text nor fills defaults into it.</summary>
 public sealed class KvSettingsStatus : ApiModel
 {
     [Description("The metadata.generation that was last checked.")]

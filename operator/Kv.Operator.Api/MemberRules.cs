@@ -2,9 +2,10 @@ using k8s.Models;
 
 namespace Kv.Operator.Api;
 
-/// <summary>Makes the API server refuse settings with which no member can get a pod. Stored objects may have them, and
-/// Kubernetes 1.29 checks every rule on every write, even of the status. So each check becomes two rules: one for a new
-/// object, which alone has no status, and one for a change of the field.</summary>
+/// <summary>Makes the API server refuse settings with which no member can get a pod. Objects that are already stored
+/// may have such settings, and Kubernetes 1.29 checks every rule on every write, even on a write of the status. So each
+/// check becomes two rules. One rule applies to new objects, which are recognized by having no status, and the other
+/// applies when the field changes.</summary>
 internal static class MemberRules
 {
     public static V1CustomResourceDefinition AddTo(V1CustomResourceDefinition clusters)
@@ -30,13 +31,15 @@ internal static class MemberRules
         return clusters;
     }
 
-    // A quantity is a string or an integer. The estimated cost of quantity(string(x)) would have no bound.
+    // Builds the CEL expression that parses a quantity, which is either a string or an integer. The simpler
+    // quantity(string(x)) cannot be used, because the API server finds no bound for its cost.
     private static string Quantity(string value) =>
         $"(string({value}) == {value} ? quantity({value}) : quantity('0').add(int({value})))";
 
     private static void AddNames(V1JSONSchemaProps root, string list, string[] reserved)
     {
-        // A rule sees only declared fields. YAML may have made a number of a stored name.
+        // A CEL rule sees only the fields that the schema declares, so the item's name is declared here. The name may
+        // also be an integer, because YAML may have turned a stored name into a number.
         var item = (V1JSONSchemaProps)root.Properties["spec"].Properties["pod"].Properties[list].Items;
         item.Properties = new Dictionary<string, V1JSONSchemaProps>
         {

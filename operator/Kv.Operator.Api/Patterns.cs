@@ -21,8 +21,8 @@ public static class Patterns
     /// <summary>A duration in minutes, hours, days or weeks, such as 90m or 30d.</summary>
     public const string Span = "^[1-9][0-9]{0,5}[mhdw]$";
 
-    /// <summary>Five cron fields, each a list of values, ranges and steps. The operator checks later that the dates
-    /// exist.</summary>
+    /// <summary>A cron schedule of five fields, each a list of values, ranges and steps. The pattern accepts dates that
+    /// do not exist, which the operator checks later.</summary>
     public const string Cron =
         $"^ *{CronMinute}(,{CronMinute})* +{CronHour}(,{CronHour})* +{CronDay}(,{CronDay})* " +
         $"+{CronMonth}(,{CronMonth})* +{CronWeekday}(,{CronWeekday})* *$";
@@ -32,7 +32,7 @@ public static class Patterns
 
     public const string MisleadingPathText = "cannot contain '..', '%2e', '%2f', tabs or line breaks";
 
-    /// <summary>A CEL rule for a destination or location.</summary>
+    /// <summary>The CEL rule that a destination or location names exactly one PVC or bucket.</summary>
     public const string OneStore =
         "(has(self.persistentVolumeClaim) ? 1 : 0) + (has(self.s3) ? 1 : 0) + (has(self.gcs) ? 1 : 0) + " +
         "(has(self.azure) ? 1 : 0) == 1";

@@ -1,6 +1,7 @@
 namespace Kv.Operator.Api;
 
-/// <summary>What spec.pod must not use. Both the API server and the operator check it.</summary>
+/// <summary>The container names and flags that spec.pod must not use. Both the API server and the operator check
+/// them.</summary>
 public static class Reserved
 {
     /// <summary>The container names that the operator reserves: the main container, and the init containers that only

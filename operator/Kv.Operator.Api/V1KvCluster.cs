@@ -57,7 +57,8 @@ namespace Kv.Operator.Api;
     "!has(oldSelf.spec) || !has(oldSelf.spec.standby) || (has(self.spec) && has(self.spec.standby)) || " +
     "(has(oldSelf.status) && has(oldSelf.status.clusterId))",
     "spec.standby cannot be removed from a standby: promote it with a KvRestore")]
-// Only a new object has no status. StorageSpec checks changes, so a stored byte count stays valid.
+// The next two rules apply only to a new object, which is recognized by having no status. StorageSpec has the rules for
+// changes, so a stored object with a plain byte count stays valid.
 [ValidationRule(
     "has(self.status) || !has(self.spec) || !has(self.spec.storage.size) || " +
     "!self.spec.storage.size.matches('[0-9]$')",

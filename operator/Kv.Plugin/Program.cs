@@ -13,12 +13,14 @@ internal static class Program
         using var onTerminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Interrupt);
         using var onHangUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, Interrupt);
 
-        // kubectl asks a program of this name for completions.
+        // kubectl gets shell completions by running a program named kubectl_complete-kv, which may be a link to this
+        // program.
         bool completes = Path.GetFileNameWithoutExtension(Environment.GetCommandLineArgs()[0]) == "kubectl_complete-kv";
         return await FipsMode.ExplainFailureAsync(
             () => new CommandTree(interrupted.Token).RunAsync(completes ? ["__complete", .. arguments] : arguments));
 
-        // The first signal lets the command clean up. The second one ends it, but a terminal hangs up twice.
+        // The first signal lets the command clean up, and a second signal ends the process. SIGHUP is the exception,
+        // because a closing terminal sends it twice.
         void Interrupt(PosixSignalContext signal)
         {
             signal.Cancel = !interrupted.IsCancellationRequested || signal.Signal == PosixSignal.SIGHUP;

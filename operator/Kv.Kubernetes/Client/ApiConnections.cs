@@ -5,9 +5,9 @@ using Settings = k8s.KubernetesClientConfiguration;
 
 namespace Kv.Kubernetes.Client;
 
-/// <summary>Sends requests through KubernetesClient, which needs a new client whenever the credentials change.
-/// Connections with pending requests are pinged, because a watch on a silently dropped connection would wait forever.
-/// Their lifetime is limited so that DNS and load balancer changes take effect.</summary>
+/// <summary>Sends requests through the package KubernetesClient, which needs a new client whenever the credentials
+/// change. Connections with pending requests are pinged, because a watch on a silently dropped connection would wait
+/// forever. The lifetime of a connection is limited, so that changes of DNS and load balancers take effect.</summary>
 internal sealed class ApiConnections(KubernetesClientConfiguration config) : IDisposable
 {
     private static readonly TimeSpan ConnectMax = TimeSpan.FromSeconds(10);
@@ -78,20 +78,22 @@ internal sealed class ApiConnections(KubernetesClientConfiguration config) : IDi
 
         sockets.SslOptions.CertificateChainPolicy = ChainPolicies.TrustingSystem();
 
-        // The package's own check would also trust the system's roots, and would never reread the CA file.
+        // We verify the server's certificate ourselves, because the check of KubernetesClient would also trust the
+        // system's roots, and would never reread the CA file.
         if (config is { SkipTlsVerify: false, Authorities: { } authorities })
         {
             sockets.SslOptions.RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
                 authorities.Accept(certificate, chain, errors);
         }
 
-        // The package would send the certificate without its issuers.
+        // We supply the client certificate ourselves, because KubernetesClient would send the certificate without its
+        // issuers.
         if (RenewedCredential.ChainOf(login) is [var own, .. var issuers])
             sockets.SslOptions.ClientCertificateContext = CertificateContexts.Create(own, issuers);
     }
 
-    /// <summary>The typed methods fail a whole list if one of its objects is unreadable, so this exposes the method
-    /// beneath them.</summary>
+    /// <summary>Exposes the method of KubernetesClient that sends a raw request. The package's typed methods are not
+    /// used, because they fail a whole list if one of its objects is unreadable.</summary>
     private sealed class RawClient(Settings settings) : k8s.Kubernetes(settings, new ErrorBodyLimit())
     {
         public Task<HttpResponseMessage> SendAsync(HttpRequestMessage message, CancellationToken cancellationToken) =>

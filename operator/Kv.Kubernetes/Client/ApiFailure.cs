@@ -21,7 +21,8 @@ internal static class ApiFailure
         }
         catch (JsonException)
         {
-            // The body is not from the API server; it is reported as plain text below.
+            // The body is not a Status object, so it did not come from the API server. It is reported as plain text
+            // below.
         }
 
         if (status is not { Kind: "Status" })

@@ -24,7 +24,7 @@ internal static class ApiPath
 
     private static string Escape(string segment)
     {
-        // URI normalization would remove these segments from the path.
+        // The names "." and ".." are refused, because URI normalization would remove such a segment from the path.
         if (segment is "." or "..")
             throw new ArgumentException($"'{segment}' is not a valid object name.", nameof(segment));
         return Uri.EscapeDataString(segment);

@@ -20,8 +20,9 @@ internal sealed class ApiTransport(
     TimeProvider time,
     Jitter jitter) : IDisposable
 {
-    /// <summary>How many routine requests reserve a token at once. An urgent request waits for no more than these. With
-    /// fewer, routine passes would time out while every worker has urgent requests.</summary>
+    /// <summary>How many routine requests may reserve a token of the rate limit at once. An urgent request waits behind
+    /// no more than this number. With a lower number, routine passes would time out while every worker has urgent
+    /// requests.</summary>
     private const int RoutineWaitingMax = 4;
 
     private const int BusyTriesMax = 10;
@@ -159,7 +160,8 @@ internal sealed class ApiTransport(
         }
         catch (HttpRequestException exception) when (exception.InnerException is { } cause)
         {
-            // Callers log only the message, and the runtime's own just refers to the inner exception.
+            // The exception is wrapped so that its message names the cause. Callers log only the message, and the
+            // message of .NET merely refers to the inner exception.
             throw new HttpRequestException(
                 exception.HttpRequestError, $"the connection to {_host} failed: {cause.Message}", cause);
         }

@@ -1,7 +1,7 @@
 namespace Kv.Kubernetes.Client;
 
-/// <summary>Buffers the start of an error response, which KubernetesClient would read with no limit on size or time.
-/// </summary>
+/// <summary>Reads only the start of an error response's body, because KubernetesClient would read the body with no
+/// limit on size or time.</summary>
 internal sealed class ErrorBodyLimit : DelegatingHandler
 {
     private const int BodyBytesMax = 1 << 20;

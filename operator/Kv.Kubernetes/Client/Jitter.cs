@@ -5,13 +5,15 @@ public sealed class Jitter(Random random)
 {
     private readonly Lock _lock = new();
 
-    /// <summary>At least <paramref name="least"/>, less than <paramref name="most"/>.</summary>
+    /// <summary>Returns a random duration that is at least <paramref name="least"/> and less than
+    /// <paramref name="most"/>.</summary>
     public TimeSpan Between(TimeSpan least, TimeSpan most)
     {
         lock (_lock)
             return least + ((most - least) * random.NextDouble());
     }
 
-    /// <summary>The given duration, plus or minus a random amount up to the given fraction of it.</summary>
+    /// <summary>Returns a random duration that differs from <paramref name="middle"/> by at most the fraction
+    /// <paramref name="part"/>.</summary>
     public TimeSpan Around(TimeSpan middle, double part) => Between(middle * (1 - part), middle * (1 + part));
 }

@@ -152,7 +152,9 @@ public sealed class KubernetesApiClient : IKubernetesClient
             && exception.Message.Contains("cannot patch resource", StringComparison.Ordinal)
             && patch is { Type: V1Patch.PatchType.MergePatch, Content: JsonObject change })
         {
-            // Roles written for earlier versions allow only update. Raw JSON keeps the fields that the models lack.
+            // RBAC roles that were written for earlier releases allow update but not patch. So the patch is applied
+            // here, and the object is sent back whole. It is handled as raw JSON, to keep the fields that the models
+            // lack.
             string whole = ApiPath.OfObject(EntityKind.Of<TEntity>(), @namespace, name);
             var read = new ApiRequest(HttpMethod.Get, whole) { Verb = "get" };
             JsonObject stored = await _transport.SendAsync<JsonObject>(read, cancellationToken);
@@ -177,7 +179,8 @@ public sealed class KubernetesApiClient : IKubernetesClient
         };
         try
         {
-            // The response is the object if its deletion is pending, or else a Status.
+            // The response is read as plain JSON, because it is the object if the deletion is pending, and a Status
+            // otherwise.
             await _transport.SendAsync<JsonObject>(request, cancellationToken);
             return true;
         }
@@ -193,7 +196,8 @@ public sealed class KubernetesApiClient : IKubernetesClient
         .With("fieldManager", options.FieldManager)
         .With("dryRun", options.DryRun ? "All" : null);
 
-    /// <summary>Some servers send null for an empty list.</summary>
+    /// <summary>One page of a list response. Items is nullable because some servers send null for an empty
+    /// list.</summary>
     private sealed record Page<TItem>(V1ListMeta? Metadata, IList<TItem>? Items)
     {
         public KubernetesList<TEntity> ToList<TEntity>(Func<TItem, TEntity?> read)

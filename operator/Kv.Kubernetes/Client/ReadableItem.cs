@@ -45,7 +45,8 @@ internal sealed class ReadableItemConverter : JsonConverterFactory
             JsonSerializer.Serialize(writer, value.Entity, options);
     }
 
-    /// <summary>Only the fields that identify an object.</summary>
+    /// <summary>The fields that identify an object, which are read on their own when the whole object cannot be
+    /// read.</summary>
     private sealed class Named
     {
         public V1ObjectMeta Metadata { get; set; } = new();

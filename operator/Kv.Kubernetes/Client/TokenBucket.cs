@@ -20,7 +20,8 @@ internal sealed class TokenBucket(double perSecond, int burst, TimeProvider time
         }
     }
 
-    /// <summary>Takes a token only if there is one.</summary>
+    /// <summary>Takes a token if one is available now. Returns false, and reserves nothing, if the bucket is
+    /// empty.</summary>
     public bool TryTake()
     {
         lock (_lock)

@@ -16,9 +16,11 @@ namespace Kv.Kubernetes.Client;
 /// </code></summary>
 internal static class WatchFrames
 {
-    /// <summary>Far above etcd's limit on the size of an object.</summary>
+    /// <summary>The longest line that is accepted from a watch. It is far above etcd's limit on the size of an
+    /// object.</summary>
     private const int FrameBytesMax = 64 << 20;
 
+    /// <summary>Reads the events of a watch response until the server ends the watch.</summary>
     /// <param name="idle">The timeout for each read.</param>
     /// <param name="onUnreadable">Called for objects that cannot be deserialized. If null, such an object ends the
     /// watch.</param>
@@ -73,7 +75,8 @@ internal static class WatchFrames
         return isOver && line.Length > 0;
     }
 
-    /// <returns>Null for an empty line or an object that cannot be deserialized.</returns>
+    /// <summary>Parses one line of a watch into an event. Returns null for an empty line, and for an object that cannot
+    /// be deserialized.</summary>
     private static (WatchEventType, T)? Parse<T>(
         ReadOnlySequence<byte> line, string request, Action<UnreadableObject>? onUnreadable)
         where T : class
@@ -112,7 +115,8 @@ internal static class WatchFrames
         return item.Entity is { } entity ? (type, entity) : null;
     }
 
-    /// <returns>False for an empty line.</returns>
+    /// <summary>Finds the event's type and its object within one line of a watch. Returns false if the line is
+    /// empty.</summary>
     private static bool TryFindParts(
         ReadOnlySequence<byte> line,
         [NotNullWhen(true)] out string? type,

@@ -6,15 +6,17 @@ using k8s.KubeConfigModels;
 
 namespace Kv.Kubernetes.Configuration;
 
-/// <summary>Runs a program that prints credentials. KubernetesClient prepares the process. Its own runner would split
-/// arguments at spaces, pass no cluster, ignore the exit code, and leave a hanging program behind.</summary>
+/// <summary>Runs a kubeconfig's exec plugin, which is a program that prints credentials. KubernetesClient prepares the
+/// process, but this class runs it. The package's own runner would split arguments at spaces, pass no cluster
+/// information, ignore the exit code, and leave a hanging program behind.</summary>
 internal sealed class ExecPlugin(KubeConfigExec exec, JsonObject? cluster, TimeProvider time)
 {
     private const string ClusterExtension = "client.authentication.k8s.io/exec";
     private static readonly string[] KnownVersions =
         ["client.authentication.k8s.io/v1", "client.authentication.k8s.io/v1beta1"];
 
-    /// <summary>Generous, because a plugin may call a remote server.</summary>
+    /// <summary>How long a credential plugin may run. The limit is generous, because a plugin may call a remote
+    /// server.</summary>
     private static readonly TimeSpan RunMax = TimeSpan.FromMinutes(2);
 
     private string Name => $"The credential plugin {exec.Command}";

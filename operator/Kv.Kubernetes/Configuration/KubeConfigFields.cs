@@ -19,7 +19,8 @@ internal sealed class KubeConfigUser : UserCredentials
     [YamlMember(Alias = "as-uid")]
     public string? ImpersonateUid { get; set; }
 
-    /// <summary>Replaces the inherited property, which cannot hold lists.</summary>
+    /// <summary>The kubeconfig's as-user-extra. It replaces the inherited property, whose values cannot be
+    /// lists.</summary>
     [YamlMember(Alias = "as-user-extra")]
     public Dictionary<string, List<string>?>? ImpersonateExtra { get; set; }
 }

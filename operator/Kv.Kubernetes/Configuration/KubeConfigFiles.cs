@@ -5,12 +5,13 @@ using YamlDotNet.Serialization;
 
 namespace Kv.Kubernetes.Configuration;
 
-/// <summary>Loads kubeconfig files into KubernetesClient's model, and merges them as kubectl does: the earlier file
-/// wins. The package's own loader fails on a missing file and on as-user-extra, and resolves all paths against the
-/// first file.</summary>
+/// <summary>Loads kubeconfig files into the model of KubernetesClient, and merges them as kubectl does, so that the
+/// earlier file wins. The package's own loader is not used, because it fails on a missing file and on as-user-extra,
+/// and resolves all paths against the first file.</summary>
 internal static class KubeConfigFiles
 {
-    /// <summary>The paths in KUBECONFIG, or else the file in the home directory. Empty if neither exists.</summary>
+    /// <summary>Returns the paths in KUBECONFIG, or else the kubeconfig in the home directory. The list is empty if
+    /// there is neither.</summary>
     public static IReadOnlyList<string> DefaultPaths()
     {
         string? listed = Environment.GetEnvironmentVariable("KUBECONFIG");
@@ -82,7 +83,8 @@ internal static class KubeConfigFiles
             user.ClientCertificate = Full(user.ClientCertificate);
             user.ClientKey = Full(user.ClientKey);
 
-            // A bare name is looked up on the PATH.
+            // Only a command with a folder is resolved against the kubeconfig's folder. A bare name is looked up on the
+            // PATH.
             if (user.ExternalExecution is { } exec && Path.GetFileName(exec.Command) != exec.Command)
                 exec.Command = Full(exec.Command);
         }

@@ -4,8 +4,8 @@ using Settings = k8s.KubernetesClientConfiguration;
 
 namespace Kv.Kubernetes.Configuration;
 
-/// <summary>Has KubernetesClient build the settings for one context of a kubeconfig. The package gets only that
-/// context, because it would confuse names that differ in case.</summary>
+/// <summary>Builds the client's settings for one context of a kubeconfig, with the help of KubernetesClient. The
+/// package is given only that context, because it would confuse names that differ only in case.</summary>
 internal static class KubeConfigReader
 {
     /// <summary>Tokens are refreshed early so that they do not expire while a request is in flight.</summary>
@@ -40,7 +40,8 @@ internal static class KubeConfigReader
 
     private static Settings Build(ClusterEndpoint cluster, UserCredentials user, string? @namespace = null)
     {
-        // The package refuses a user without credentials, and a name without a password.
+        // The user is passed on only if its credentials are complete, because KubernetesClient refuses a user without
+        // credentials, and a user name without a password.
         const string Only = "only";
         bool isComplete = HasAny(user.Token, user.ClientKeyData) || (HasAny(user.UserName) && HasAny(user.Password));
         var details = new ContextDetails { Cluster = Only, User = isComplete ? Only : null, Namespace = @namespace };

@@ -16,7 +16,7 @@ public sealed record KubernetesClientConfiguration
     /// <summary>The kubeconfig context; null if the configuration is not from a kubeconfig.</summary>
     public string? CurrentContext { get; init; }
 
-    /// <summary>The CAs that verify the server; null for the system's roots.</summary>
+    /// <summary>The CAs that verify the server's certificate. If this is null, the system's roots are used.</summary>
     public TrustRoots? Authorities { get; init; }
 
     public bool SkipTlsVerify { get; init; }
@@ -31,7 +31,8 @@ public sealed record KubernetesClientConfiguration
     /// <summary>Headers that make requests run as another user.</summary>
     public IReadOnlyList<(string Name, string Value)> Impersonation { get; init; } = [];
 
-    /// <summary>The sustained request rate. Watches do not count.</summary>
+    /// <summary>The sustained number of requests per second that the client allows itself. Watches do not
+    /// count.</summary>
     public double QueriesPerSecond { get; init; } = 20;
 
     /// <summary>How many requests may be sent at once after a pause.</summary>
@@ -72,6 +73,7 @@ public sealed record KubernetesClientConfiguration
         }
     }
 
+    /// <summary>Builds the configuration from a kubeconfig.</summary>
     /// <param name="path">The file; null to use <c>KUBECONFIG</c>, or else the file in the home directory.</param>
     /// <param name="currentContext">The context; null for the file's current context.</param>
     /// <exception cref="KubeConfigException">The file cannot be used.</exception>
@@ -99,7 +101,8 @@ public sealed record KubernetesClientConfiguration
 
     internal static KubernetesClientConfiguration Of(Settings settings) => new()
     {
-        // Without a slash at the end, the last part of a path would be replaced, not extended.
+        // The address must end in a slash. Otherwise, appending an API path would replace the last part of the
+        // address's own path.
         Host = new Uri(settings.Host.TrimEnd('/') + "/"),
         Namespace = string.IsNullOrWhiteSpace(settings.Namespace) ? "default" : settings.Namespace.Trim(),
         SkipTlsVerify = settings.SkipTlsVerify,

@@ -7,10 +7,11 @@ using Settings = k8s.KubernetesClientConfiguration;
 
 namespace Kv.Kubernetes.Configuration;
 
-/// <summary>Has the credentials read again when they are old, and when the server rejects them. By itself,
-/// KubernetesClient never renews a certificate, and keeps a rejected token. Concurrent requests share one read.
-/// </summary>
-/// <param name="read">Is given the last credentials. Returns the next ones, and how long to use them.</param>
+/// <summary>Holds the client's credentials, and reads them again when they are old or the server rejects them.
+/// KubernetesClient by itself never renews a certificate, and keeps using a rejected token. Concurrent requests share
+/// one read.</summary>
+/// <param name="read">Gets the previous credentials, and returns the next ones together with how long to use
+/// them.</param>
 [SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle needs no disposal.")]
 internal sealed class RenewedCredential(
     Func<Settings?, CancellationToken, Task<(Settings Settings, TimeSpan Life)>> read, TimeProvider time)
@@ -23,8 +24,8 @@ internal sealed class RenewedCredential(
     public static RenewedCredential Anonymous { get; } =
         new((_, _) => Task.FromResult((new Settings(), TimeSpan.MaxValue)), TimeProvider.System);
 
-    /// <summary>For files that another process renews. While they are missing or half written, the last credentials
-    /// stay in use.</summary>
+    /// <summary>Creates credentials that are read from files which another process renews. While the files are missing
+    /// or half written, the previous credentials stay in use.</summary>
     public static RenewedCredential OfFiles(Func<CancellationToken, Task<Settings>> read, TimeProvider time) => new(
         async (last, cancellationToken) =>
         {
@@ -65,7 +66,8 @@ internal sealed class RenewedCredential(
         return settings;
     }
 
-    /// <summary>The client's certificate with its key, and then its issuers. Empty if there is none.</summary>
+    /// <summary>Returns the client's certificate with its key, followed by the certificate's issuers. The result is
+    /// empty if the client has no certificate.</summary>
     public static X509Certificate2[] ChainOf(Settings settings)
     {
         if (settings.ClientCertificateData is null)
@@ -105,7 +107,8 @@ internal sealed class RenewedCredential(
         }
     }
 
-    /// <summary>Call this after a 401. It has no effect if these credentials have already been replaced.</summary>
+    /// <summary>Reports that the server has answered 401 to these credentials, so that they are read again. The call
+    /// has no effect if they have already been replaced.</summary>
     public void Reject(Settings settings)
     {
         if (_known is { } known && known.Settings == settings)

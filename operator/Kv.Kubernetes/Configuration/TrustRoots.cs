@@ -38,8 +38,8 @@ public sealed class TrustRoots
 
     public byte[] ReadPem() => _read();
 
-    /// <exception cref="AuthenticationException">The certificate is rejected. Returning false would hide why.
-    /// </exception>
+    /// <summary>Verifies the API server's certificate. A rejection throws instead of returning false, because false
+    /// would hide the cause from the caller.</summary>
     internal bool Accept(X509Certificate? certificate, X509Chain? sent, SslPolicyErrors errors)
     {
         if (certificate is not X509Certificate2 leaf || sent is null)

@@ -1,6 +1,6 @@
 namespace Kv.Kubernetes.Crds;
 
-/// <summary>Short names of a kind, for <c>kubectl get</c>.</summary>
+/// <summary>Declares the short names of a kind, which <c>kubectl get</c> accepts.</summary>
 [AttributeUsage(AttributeTargets.Class)]
 public sealed class KubernetesEntityShortNamesAttribute(params string[] shortNames) : Attribute
 {
@@ -29,7 +29,7 @@ public sealed class GenericAdditionalPrinterColumnAttribute(string jsonPath, str
     public int Priority { get; init; }
 }
 
-/// <summary>Makes <c>kubectl scale</c> and autoscalers work.</summary>
+/// <summary>Declares the scale subresource of a kind, which <c>kubectl scale</c> and autoscalers need.</summary>
 [AttributeUsage(AttributeTargets.Class)]
 public sealed class ScaleSubresourceAttribute(string specReplicasPath, string statusReplicasPath) : Attribute
 {
@@ -102,7 +102,7 @@ public sealed class XListMapKeysAttribute(params string[] keys) : Attribute
     public IReadOnlyList<string> Keys => keys;
 }
 
-/// <summary>Omits the property's contents from the schema. The API server validates them in the object they are copied
-/// into.</summary>
+/// <summary>Omits a property's contents from the CRD's schema. The API server validates the contents later, in the
+/// object into which the operator copies them.</summary>
 [AttributeUsage(AttributeTargets.Property)]
 public sealed class PreserveUnknownFieldsAttribute : Attribute;

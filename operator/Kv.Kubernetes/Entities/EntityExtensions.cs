@@ -15,7 +15,7 @@ public static class EntityExtensions
         BlockOwnerDeletion = true,
     };
 
-    /// <summary>A reference for events and the like.</summary>
+    /// <summary>Creates a reference to an object, as an event needs it to name its subject.</summary>
     public static V1ObjectReference MakeObjectReference(this k8s.IKubernetesObject<V1ObjectMeta> entity) => new()
     {
         ApiVersion = EntityKind.Of(entity.GetType()).ApiVersion,
@@ -26,6 +26,7 @@ public static class EntityExtensions
         Uid = entity.Metadata.Uid,
     };
 
-    /// <summary>The value in whole units, rounded up as Kubernetes does. <c>ToInt64</c> would round down.</summary>
+    /// <summary>Returns a quantity in whole units, rounded up as Kubernetes does. <c>ToInt64</c> would round
+    /// down.</summary>
     public static long RoundUp(this ResourceQuantity quantity) => decimal.ToInt64(Math.Ceiling(quantity.ToDecimal()));
 }

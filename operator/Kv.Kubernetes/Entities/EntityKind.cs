@@ -9,7 +9,7 @@ public sealed record EntityKind(string Group, string Version, string Kind, strin
 {
     private static readonly ConcurrentDictionary<Type, EntityKind?> Known = new();
 
-    /// <summary>"group/version", or only the version for the core group.</summary>
+    /// <summary>The kind's apiVersion, which is "group/version", or only the version for the core group.</summary>
     public string ApiVersion { get; } = Group.Length == 0 ? Version : $"{Group}/{Version}";
 
     /// <exception cref="ArgumentException">The type has no <see cref="KubernetesEntityAttribute"/>.</exception>

@@ -3,9 +3,9 @@ using k8s.Models;
 
 namespace Kv.Kubernetes.Entities;
 
-/// <summary>A quantity that keeps its spelling. The base class would write "1024Mi" as "1Gi", which changes the hash
-/// of a pod template. A malformed text counts as zero and is passed on for the API server to reject, so that it does
-/// not make its whole object unreadable.</summary>
+/// <summary>A Kubernetes quantity that keeps its spelling. The base class would write "1024Mi" as "1Gi", which would
+/// change the hash of a pod template. A malformed text counts as zero, and is passed on for the API server to reject,
+/// so that one bad quantity does not make its whole object unreadable.</summary>
 public sealed class ExactQuantity(string text)
     : ResourceQuantity(TryParse(text, out decimal amount) ? amount : 0, 0, SuffixFormat.DecimalSI)
 {
@@ -18,7 +18,8 @@ public sealed class ExactQuantity(string text)
 
     public override string ToString() => text;
 
-    /// <summary>Unlike the parser of the base class, this one takes no longer for a huge exponent.</summary>
+    /// <summary>Parses a quantity, and returns false if the text is malformed. Unlike the parser of the base class,
+    /// this method does not slow down on a huge exponent.</summary>
     public static bool TryParse(string text, out decimal amount)
     {
         const NumberStyles Plain = NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint;

@@ -38,9 +38,11 @@ public sealed class EventRecorder : IAsyncDisposable
         _writing = Task.Run(WriteAsync);
     }
 
-    /// <summary>Raised on the publisher's thread, whether or not the event can be written.</summary>
+    /// <summary>Is raised for each published event, on the thread that publishes it, whether or not the event can later
+    /// be written to the API server.</summary>
     public event Action<RecordedEvent>? Published;
 
+    /// <summary>Queues an event about an object.</summary>
     /// <param name="reason">One CamelCase word. Document it, because users alert on it.</param>
     /// <param name="message">The description; truncated to 1 kB.</param>
     /// <param name="action">The action taken, in one word; defaults to the reason.</param>
@@ -90,7 +92,7 @@ public sealed class EventRecorder : IAsyncDisposable
         }
     }
 
-    /// <summary>The API takes a note of up to 1024 bytes.</summary>
+    /// <summary>Shortens a message to fit an event's note, for which the API accepts up to 1024 bytes.</summary>
     private static string Cut(string message)
     {
         const int BytesMax = 1024;

@@ -20,7 +20,8 @@ internal sealed class EventSeries(IKubernetesClient client, string controller, s
     private readonly Dictionary<EventKey, Series> _known = [];
     private readonly Dictionary<string, TokenBucket> _budgets = [];
 
-    /// <returns>False if the rate limit dropped the event.</returns>
+    /// <summary>Writes an event, or increments the count of an equal recent event. Returns false if the rate limit
+    /// dropped the event.</summary>
     public async Task<bool> WriteAsync(RecordedEvent change, CancellationToken cancellationToken)
     {
         Forget();

@@ -22,7 +22,8 @@ public sealed class ControllerBuilder<TEntity>
 
     internal IReadOnlyList<(string Name, IEntityFinalizer<TEntity> Finalizer)> Finalizers => _finalizers;
 
-    /// <summary>Selects the objects that never wait behind routine work, neither at the start nor later.</summary>
+    /// <summary>Selects the objects whose reconciles are always urgent. They never wait behind the routine reconciles
+    /// of healthy objects, not even when the operator starts.</summary>
     public ControllerBuilder<TEntity> Prefer(Func<TEntity, bool> needsAttention)
     {
         NeedsAttention = needsAttention;

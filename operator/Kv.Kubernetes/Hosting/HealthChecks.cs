@@ -1,6 +1,7 @@
 namespace Kv.Kubernetes.Hosting;
 
-/// <summary>Named health checks. Each returns a description of the problem, or null if healthy.</summary>
+/// <summary>A set of named health checks. Each check returns a description of its problem, or null if it
+/// passes.</summary>
 public sealed class HealthChecks
 {
     private readonly Lock _lock = new();

@@ -9,7 +9,8 @@ namespace Kv.Kubernetes.Hosting;
 /// routing.</summary>
 public static class OperatorEndpoints
 {
-    /// <summary>Serves health checks. The body lists them if one fails, or with <c>?verbose</c>.</summary>
+    /// <summary>Serves a set of health checks at a path. The response lists the single checks if one of them fails, or
+    /// if the request has <c>?verbose</c>.</summary>
     public static IApplicationBuilder UseChecks(this IApplicationBuilder app, string path, HealthChecks checks) =>
         app.UsePage(path, context =>
         {

@@ -8,9 +8,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Kubernetes.Hosting;
 
-/// <summary>Hosts controllers. Starts the informers, and then the workers once the caches are
-/// synced and this process is the leader. Stops them in reverse order. Informers with the same options are shared. If
-/// leadership is lost, <see cref="RunAsync"/> throws and the process exits.</summary>
+/// <summary>Hosts the controllers of a process. The runtime starts the informers first. It starts the workers once the
+/// caches are synced and this process is the leader, and it stops both in reverse order. Informers with the same
+/// options are shared. If leadership is lost, <see cref="RunAsync"/> throws and the process exits.</summary>
 public sealed class OperatorRuntime
 {
     private readonly IKubernetesClient _client;
@@ -97,9 +97,9 @@ public sealed class OperatorRuntime
         return controller;
     }
 
-    /// <summary>Runs until stopped.</summary>
-    /// <param name="electionClient">A separate client, so that lease renewals do not queue behind other requests; null
-    /// without leader election.</param>
+    /// <summary>Runs the informers, the leader election and the controllers until the token is canceled.</summary>
+    /// <param name="electionClient">A separate client, so that renewals of the lease do not queue behind other
+    /// requests. It is null if leader election is off.</param>
     /// <exception cref="LeadershipLostException">Another replica may be the leader; this process must exit.
     /// </exception>
     /// <exception cref="TimeoutException">The caches did not sync in time.</exception>
@@ -124,7 +124,7 @@ public sealed class OperatorRuntime
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            // Stopped during startup.
+            // The runtime was stopped during its startup, which is not an error.
         }
         finally
         {

@@ -2,7 +2,7 @@ using k8s.Models;
 
 namespace Kv.Kubernetes.Informers;
 
-/// <summary>Stores objects by key and by registered indexes. May be read from any thread.</summary>
+/// <summary>Stores cached objects by their keys and by additional indexes. Any thread may read the store.</summary>
 internal sealed class EntityStore<TEntity>
     where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
 {
@@ -42,7 +42,7 @@ internal sealed class EntityStore<TEntity>
             return [.. _entities.Values];
     }
 
-    /// <summary>The objects of one namespace, or all.</summary>
+    /// <summary>Returns the objects of one namespace, or all objects if the namespace is null.</summary>
     public IReadOnlyList<TEntity> ListOf(string? @namespace)
     {
         lock (_lock)
@@ -59,7 +59,7 @@ internal sealed class EntityStore<TEntity>
         }
     }
 
-    /// <returns>The replaced object, or null.</returns>
+    /// <summary>Adds or replaces an object. Returns the object that was replaced, or null if the key is new.</summary>
     public TEntity? Put(TEntity entity)
     {
         var key = ObjectKey.Of(entity);
@@ -78,7 +78,7 @@ internal sealed class EntityStore<TEntity>
         }
     }
 
-    /// <returns>The removed object, or null.</returns>
+    /// <summary>Removes an object. Returns the removed object, or null if the key was not stored.</summary>
     public TEntity? Remove(ObjectKey key)
     {
         lock (_lock)

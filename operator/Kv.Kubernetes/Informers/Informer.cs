@@ -55,20 +55,23 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
         metrics.Informers.Track(Name, () => (_store.Count, SinceContact));
     }
 
-    /// <summary>The kind, and the selector if there is one.</summary>
+    /// <summary>The informer's name in logs and metrics, which consists of the kind and any selector.</summary>
     public string Name { get; }
 
-    /// <summary>Removes from each object what no reader of the cache needs. Set it before the informer runs. The last
-    /// state of a deleted object stays whole, unless the deletion was missed.</summary>
+    /// <summary>A function that removes from each object the parts that no reader of the cache needs, to save memory.
+    /// Set it before the informer runs. Listeners get the last state of a deleted object whole, unless the watch missed
+    /// the deletion.</summary>
     public Action<TEntity> Shrink { get; set; } = _ => { };
 
     public Task Synced => _synced.Task;
 
-    /// <summary>Time since the server last answered a list or sent data on a watch; the longest across namespaces.
-    /// Watch renewals and bookmarks occur every few minutes, so an hour means that the informer is stuck.</summary>
+    /// <summary>The time since the server last answered a list or sent data on a watch. With several namespaces, this
+    /// is the longest such time. Watch renewals and bookmarks occur every few minutes, so a much longer time means that
+    /// the informer is stuck.</summary>
     public TimeSpan SinceContact => _time.GetElapsedTime(_contactAt.Values.Min());
 
-    /// <summary>Each namespace has its own list and watch; null means all namespaces.</summary>
+    /// <summary>The namespaces to watch, each with its own list and watch. A null item stands for all
+    /// namespaces.</summary>
     private IReadOnlyList<string?> Namespaces =>
         _options.Namespaces.Count == 0 ? [null] : [.. _options.Namespaces];
 
@@ -212,11 +215,14 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
         }
         catch (OperationCanceledException)
         {
-            // Stopped.
+            // The informer was stopped, which is not an error.
         }
     }
 
-    /// <param name="unreadable">Objects that exist but could not be deserialized.</param>
+    /// <summary>Replaces the cached objects of a namespace with a fresh list, and notifies the listeners of each
+    /// difference.</summary>
+    /// <param name="unreadable">The objects that exist but could not be deserialized. They do not count as
+    /// deleted.</param>
     private void Replace(string? @namespace, KubernetesList<TEntity> list, HashSet<ObjectKey> unreadable)
     {
         OnContact(@namespace);
@@ -259,7 +265,7 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
 
     private TEntity Prepare(TEntity entity)
     {
-        // Managed fields are large, and no reader of the cache uses them.
+        // The managed fields are dropped, because they are large and no reader of the cache uses them.
         entity.Metadata.ManagedFields = null;
         Shrink(entity);
         return entity;

@@ -3,8 +3,8 @@ namespace Kv.Kubernetes.Informers;
 /// <summary>Selects the objects that an informer watches.</summary>
 public sealed record InformerOptions
 {
-    /// <summary>Each namespace gets its own list and watch. Empty means all namespaces, which needs cluster-wide
-    /// permissions.</summary>
+    /// <summary>The namespaces to watch, each with its own list and watch. An empty list means all namespaces, which
+    /// needs cluster-wide permissions.</summary>
     public IReadOnlyList<string> Namespaces { get; init; } = [];
 
     public string? LabelSelector { get; init; }

@@ -12,7 +12,8 @@ internal sealed class Reflector<TEntity>(
     Jitter jitter)
     where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
 {
-    // Watch timeouts are randomized to spread reconnects, as in client-go and kubectl.
+    // The shortest timeout of a watch. As in client-go, each watch gets a random timeout above it, to spread the
+    // reconnects.
     private static readonly TimeSpan WatchLeast = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan WatchMost = TimeSpan.FromMinutes(10);
 
@@ -27,6 +28,7 @@ internal sealed class Reflector<TEntity>(
 
     public bool NeedsList => _version is null;
 
+    /// <summary>Lists all objects, and remembers the resource version from which the next watch starts.</summary>
     /// <param name="skip">Called for objects that cannot be deserialized.</param>
     /// <param name="cancellationToken">Cancels the request.</param>
     public async Task<KubernetesList<TEntity>> ListAsync(
@@ -48,7 +50,8 @@ internal sealed class Reflector<TEntity>(
         return list;
     }
 
-    /// <returns>Whether the watch delivered an event or lasted long enough to count as successful.</returns>
+    /// <summary>Runs one watch to its end. Returns true if the watch delivered an event, or lasted long enough to count
+    /// as successful.</summary>
     public async Task<bool> WatchAsync(
         Action<WatchEventType, TEntity> apply, Action<UnreadableObject> skip, CancellationToken cancellationToken)
     {
@@ -87,8 +90,8 @@ internal sealed class Reflector<TEntity>(
         return hasSeen || time.GetElapsedTime(start) >= SuccessfulWatchMin;
     }
 
-    /// <summary>Forces a relist. If even the watch after a fresh list has expired, the caller should back off.
-    /// </summary>
+    /// <summary>Forgets the last resource version, so that the informer lists again. The result says whether even the
+    /// watch after a fresh list has expired, in which case the caller should back off.</summary>
     public ForgetOutcome Forget()
     {
         _version = null;

@@ -10,13 +10,15 @@ namespace Kv.Kubernetes.Json;
 /// <summary>JSON serialization of API objects.</summary>
 public static class KubernetesJson
 {
-    /// <summary>Schemas of custom resources nest deeper than the serializer's own limit of 64.</summary>
+    /// <summary>The deepest nesting that is accepted. The schemas of custom resources nest deeper than the serializer's
+    /// default limit of 64.</summary>
     private const int DepthMax = 256;
 
     public static JsonSerializerOptions Options { get; } = Create();
 
-    /// <summary>Removes from each object what this process never needs, before the next one of a list is read. Only
-    /// a program's entry point may set it.</summary>
+    /// <summary>A function that removes the parts of an object that this process never needs. It runs on each object of
+    /// a list before the next object is read, which limits the peak memory. Only a program's entry point may set
+    /// it.</summary>
     public static Action<IMetadata<V1ObjectMeta>>? Trim { get; set; }
 
     /// <exception cref="JsonException">The text is not an object of this type.</exception>

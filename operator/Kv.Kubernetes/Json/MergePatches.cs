@@ -6,10 +6,11 @@ namespace Kv.Kubernetes.Json;
 /// <summary>Builds JSON merge patches (RFC 7386), in which null removes a field and a list is replaced whole.</summary>
 public static class MergePatches
 {
-    /// <summary>Sets the given fields.</summary>
+    /// <summary>Builds a patch that sets the given fields.</summary>
     public static V1Patch Of<T>(T fields) => new(KubernetesJson.SerializeToNode(fields), V1Patch.PatchType.MergePatch);
 
-    /// <summary>Sets the fields that differ, if the object still has the resource version that was read.</summary>
+    /// <summary>Builds a patch with the differences between an object and its changed copy. The server applies the
+    /// patch only if the object still has the resource version that was read.</summary>
     public static V1Patch Between<TEntity>(TEntity read, TEntity changed)
         where TEntity : IMetadata<V1ObjectMeta>
     {

@@ -11,8 +11,9 @@ internal static class ModelContracts
 {
     private static readonly ConditionalWeakTable<object, object?> UnknownFields = [];
 
-    /// <summary>A custom resource may embed parts of a pod without a schema. Its author can use fields that are
-    /// newer than the models, and they must reach the pod.</summary>
+    /// <summary>The parts of a pod that keep the JSON fields which their models do not know. A custom resource may
+    /// embed these parts without a schema. Its author can then use fields that are newer than the models, and those
+    /// fields must reach the pod.</summary>
     private static readonly Type[] EmbeddedParts =
     [
         typeof(V1Affinity), typeof(V1NodeAffinity), typeof(V1NodeSelector), typeof(V1NodeSelectorTerm),
@@ -28,7 +29,8 @@ internal static class ModelContracts
         typeof(Corev1EventSeries),
     ];
 
-    /// <summary>People read generated CRDs, so a field's description comes before its nested schemas.</summary>
+    /// <summary>The order in which a schema's fields are written. People read the generated CRDs, so a field's
+    /// description comes before its nested schemas.</summary>
     private static readonly string[] SchemaOrder =
     [
         "description", "type", "format", "default", "enum", "minimum", "maximum", "minLength", "maxLength", "pattern",
@@ -53,8 +55,8 @@ internal static class ModelContracts
             PutFirst(model, SchemaOrder);
     }
 
-    /// <summary>Every object is written with its kind. After it is read, its kind, metadata, spec and status are not
-    /// null, although the server omits some of them in lists.</summary>
+    /// <summary>Makes every object serialize with its kind. It also ensures that an object's kind, metadata, spec and
+    /// status are not null after the object is read, although the server omits some of them in lists.</summary>
     private static void CompleteEntity(JsonTypeInfo model, EntityKind kind)
     {
         void SetKind(object value)

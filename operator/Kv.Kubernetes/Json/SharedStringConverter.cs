@@ -3,13 +3,14 @@ using System.Text.Json.Serialization;
 
 namespace Kv.Kubernetes.Json;
 
-/// <summary>Reads equal strings as the same object where it can. Cached objects repeat most of their names, labels and
-/// arguments, which would otherwise be two fifths of the operator's heap.</summary>
+/// <summary>Deserializes equal strings as one shared string object where possible. Cached objects repeat most of their
+/// names, labels and arguments, and those duplicates would otherwise be two fifths of the operator's heap.</summary>
 internal sealed class SharedStringConverter : JsonConverter<string>
 {
     private const int LengthMax = 256;
 
-    // A string replaces the one in its slot, so the table never grows. Threads may race: any slot's string is valid.
+    // Recently read strings, each in the slot that its hash selects. A new string replaces the old string in its slot,
+    // so the table never grows. No lock is needed, because any string that a thread finds in a slot is valid.
     private readonly string?[] _recent = new string?[1 << 13];
 
     public override string? Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)

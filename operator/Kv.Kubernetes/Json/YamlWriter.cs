@@ -66,7 +66,8 @@ public static partial class YamlWriter
         ? text
         : JsonSerializer.Serialize(text, KubernetesJson.Options);
 
-    /// <summary>Matches strings that start with a letter, slash or underscore and contain no YAML syntax.</summary>
+    /// <summary>Matches the strings that need no quotes, because they start with a letter, a slash or an underscore and
+    /// contain no YAML syntax.</summary>
     [GeneratedRegex(@"^[A-Za-z_/][A-Za-z0-9_./ ,;()%+=<>*-]*(?<! )$")]
     private static partial Regex Plain();
 

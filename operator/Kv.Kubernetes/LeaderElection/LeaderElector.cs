@@ -34,7 +34,8 @@ public sealed class LeaderElector(
     /// </summary>
     public bool IsLeader => _leads && SinceRenewal < config.LeaseDuration;
 
-    /// <summary>Time since the last attempt to acquire or renew. Detects a stuck election loop.</summary>
+    /// <summary>The time since the last attempt to acquire or renew the lease. A health check uses it to detect a stuck
+    /// election loop.</summary>
     public TimeSpan SinceAttempt => Interlocked.Read(ref _turnAt) is var turnAt && turnAt == NotYet
         ? TimeSpan.Zero // not started yet, so not stuck
         : time.GetElapsedTime(turnAt);
@@ -60,7 +61,8 @@ public sealed class LeaderElector(
         {
             await PauseAsync(cancellationToken);
 
-            // A request that times out must leave time for a retry.
+            // Each request gets only part of the time until the renew deadline, so that a request which times out
+            // leaves time for a retry.
             var left = config.RenewDeadline - SinceRenewal;
             var most = left < config.RequestMax ? left : config.RequestMax;
             if (most > TimeSpan.Zero && await TryWithinAsync(most, cancellationToken))
@@ -123,7 +125,8 @@ public sealed class LeaderElector(
         }
     }
 
-    /// <summary>Takes or renews the lease, if that is possible now.</summary>
+    /// <summary>Makes one attempt to take or renew the lease. Returns whether this process now holds the
+    /// lease.</summary>
     private async Task<bool> TryAsync(CancellationToken cancellationToken)
     {
         Interlocked.Exchange(ref _turnAt, time.GetTimestamp());
@@ -138,7 +141,8 @@ public sealed class LeaderElector(
             var lease = await client.GetAsync<V1Lease>(config.LeaseName, config.LeaseNamespace, cancellationToken);
             if (lease is null)
             {
-                // The holder of a deleted Lease still works, and creates it again at its next renewal.
+                // A deleted Lease is not free at once, because its holder is still working, and creates the Lease again
+                // at its next renewal.
                 if (_observed is not null && IsHeldByAnother(_observed))
                     return false;
                 await WriteAsync(() => client.CreateAsync(NewLease(), cancellationToken));

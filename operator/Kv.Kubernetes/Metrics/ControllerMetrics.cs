@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 
 namespace Kv.Kubernetes.Metrics;
 
-/// <summary>The controller metrics of controller-runtime.</summary>
+/// <summary>The metrics of our controllers, under the names that controller-runtime uses.</summary>
 internal sealed class ControllerMetrics(Meter meter)
 {
     private static readonly double[] Seconds =
@@ -63,6 +63,7 @@ internal sealed class ControllerMetrics(Meter meter)
         _durations.Record(took.TotalSeconds, Tag(controller));
     }
 
+    /// <summary>Counts one finished reconcile by its result.</summary>
     /// <param name="result">"success", "error", "requeue" or "requeue_after".</param>
     public void CountResult(string controller, string result)
     {

@@ -3,7 +3,7 @@ using System.Diagnostics.Metrics;
 
 namespace Kv.Kubernetes.Metrics;
 
-/// <summary>The leader election metrics of client-go.</summary>
+/// <summary>The metrics of the leader election, under the names that client-go uses.</summary>
 internal sealed class LeaderElectionMetrics
 {
     private readonly ConcurrentDictionary<string, bool> _leads = new();

@@ -4,8 +4,8 @@ using Prometheus;
 namespace Kv.Kubernetes.Metrics;
 
 /// <summary>Copies the measurements of a meter to a prometheus-net registry, so that one instrument feeds both
-/// Prometheus and OpenTelemetry. The package's own adapter would add a prefix to every name, export counters as
-/// gauges, and keep the series of deleted objects for minutes.</summary>
+/// Prometheus and OpenTelemetry. The adapter of prometheus-net is not used, because it would add a prefix to every
+/// name, export counters as gauges, and keep the series of deleted objects for minutes.</summary>
 public sealed class MetricsExporter : IDisposable
 {
     private readonly Lock _observing = new();
@@ -33,7 +33,8 @@ public sealed class MetricsExporter : IDisposable
 
     public void Dispose() => _listener.Dispose();
 
-    /// <summary>Removes outdated series only after the update, so that a concurrent scrape misses none.</summary>
+    /// <summary>Reads the observable instruments into the registry. Outdated series are removed only after that, so
+    /// that a concurrent scrape misses no series.</summary>
     private void Observe()
     {
         lock (_observing)

@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Kv.Kubernetes.Metrics;
 
-/// <summary>The request metrics of client-go.</summary>
+/// <summary>The metrics of requests to the API server, under the names that client-go uses.</summary>
 internal sealed class RestClientMetrics(Meter meter)
 {
     /// <summary>client-go's code label for a request without a response.</summary>
@@ -37,7 +37,8 @@ internal sealed class RestClientMetrics(Meter meter)
     private readonly Histogram<double> _received = Create(
         meter, "rest_client_response_size_bytes", "Response size in bytes, broken down by verb and host.", SizeBytes);
 
-    /// <param name="code">The HTTP status; null if there was no answer.</param>
+    /// <summary>Records one request and its duration.</summary>
+    /// <param name="code">The HTTP status. It is null if the server did not answer.</param>
     public void CountRequest(ApiRequest request, string host, int? code, TimeSpan took)
     {
         _requests.Add(1, new("code", Text(code)), new("method", request.Method.Method), new("host", host));

@@ -5,13 +5,15 @@ namespace Kv.Kubernetes.Queues;
 internal sealed class DelayedKeys<TKey> : IDisposable
     where TKey : notnull
 {
-    /// <summary>A timer cannot wait longer than a few weeks, so a long delay is split into several waits.</summary>
+    /// <summary>The longest single wait of the timer. A timer cannot wait longer than a few weeks, so a long delay is
+    /// split into several waits.</summary>
     private static readonly TimeSpan WaitMax = TimeSpan.FromDays(1);
 
     private readonly Lock _lock = new();
     private readonly Dictionary<TKey, DateTimeOffset> _due = [];
 
-    // May contain entries superseded by an earlier due time; _due is authoritative.
+    // The keys in the order of their due times. An entry is obsolete if its key has since got an earlier time, so only
+    // _due says when a key is really due.
     private readonly PriorityQueue<TKey, DateTimeOffset> _order = new();
     private readonly Action<TKey> _add;
     private readonly TimeProvider _time;
@@ -28,7 +30,7 @@ internal sealed class DelayedKeys<TKey> : IDisposable
         _timer = time.CreateTimer(_ => Ring(), state: null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
-    // Based on the monotonic clock, so changes to the system time have no effect.
+    // The current time, measured with the monotonic clock so that changes to the system time have no effect.
     private DateTimeOffset Now => _start + _time.GetElapsedTime(_startTimestamp);
 
     public void Add(TKey key, TimeSpan delay)

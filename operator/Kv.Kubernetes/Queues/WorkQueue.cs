@@ -17,7 +17,8 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
     private readonly LinkedList<Entry> _urgent = [];
     private readonly LinkedList<Entry> _routine = [];
 
-    // A key that is being processed waits here, but in neither list.
+    // The keys that wait to be processed. A key that is added while a worker has it is kept here, but joins the urgent
+    // or the routine list only when that worker is done.
     private readonly Dictionary<TKey, LinkedListNode<Entry>> _dirty = [];
     private readonly Dictionary<TKey, Entry> _working = [];
     private readonly HashSet<TKey> _urgentWhenDue = [];
@@ -73,8 +74,8 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
 
     public void Add(TKey key) => Add(key, isRoutine: false);
 
-    /// <summary>Adds the key as urgent, before all others. A key that is being processed gets no such place.
-    /// </summary>
+    /// <summary>Adds a key as urgent, and puts it before all other keys. If a worker is processing the key now, the key
+    /// is queued again later without that priority.</summary>
     public void AddFirst(TKey key)
     {
         lock (_lock)
@@ -110,7 +111,7 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
     }
 
     /// <summary>Requeues a failed key with exponential backoff.</summary>
-    /// <returns>The delay.</returns>
+    /// <returns>The delay after which the key will be queued.</returns>
     public TimeSpan AddRateLimited(TKey key)
     {
         TimeSpan delay;
@@ -183,7 +184,8 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
         _available.Dispose();
     }
 
-    /// <summary>A worker may have passed a routine key over.</summary>
+    /// <summary>Wakes a waiting worker, because a routine key that had to be skipped earlier may be allowed to start
+    /// now.</summary>
     private void Wake()
     {
         lock (_lock)
@@ -264,6 +266,7 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
 
     private TimeSpan AgeOf(Entry entry) => _time.GetElapsedTime(entry.Since);
 
-    /// <param name="Since">When it was added, or when the work on it began.</param>
+    /// <summary>A key in the queue, or a key that a worker is processing.</summary>
+    /// <param name="Since">The timestamp at which the key was added, or at which the work on the key began.</param>
     private readonly record struct Entry(TKey Key, long Since, bool IsRoutine);
 }

@@ -12,7 +12,8 @@ namespace Kv.Kubernetes.Reconciliation;
 public sealed class Controller<TEntity> : IController, IDisposable
     where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
 {
-    /// <summary>Enough to keep two cores busy, together with the other controllers.</summary>
+    /// <summary>How many routine reconciles of one controller may use the CPU at once. Together with the other
+    /// controllers, this number is enough to keep two cores busy.</summary>
     private const int BusyRoutineMax = 3;
 
     private readonly ControllerOptions _options;
@@ -46,21 +47,24 @@ public sealed class Controller<TEntity> : IController, IDisposable
 
     public string Name => _options.Name;
 
-    /// <summary>Selects the objects whose passes are never routine.</summary>
+    /// <summary>Selects the objects whose reconciles are always urgent, so that they never wait behind routine
+    /// work.</summary>
     internal Func<TEntity, bool> NeedsAttention { get; init; } = _ => false;
 
     /// <summary>Requests a reconcile without a change in Kubernetes.</summary>
     public void Enqueue(ObjectKey key) => _queue.Add(key);
 
-    /// <summary>Enqueues a changed object. Changes are ignored until the workers start: startup enqueues all objects
-    /// anyway, and a standby replica would accumulate keys without limit.</summary>
+    /// <summary>Enqueues the key of an object after a change. Changes are ignored until the workers start, because the
+    /// start enqueues all objects anyway, and because a replica that is not the leader would accumulate keys without
+    /// limit.</summary>
     internal void OnChange<TChanged>(ObjectKey key, EntityChange<TChanged> change)
         where TChanged : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
         if (!_hasBegun)
             return;
 
-        // A deleted part can be created again at once, while other urgent passes may wait for silent servers.
+        // If a dependent object such as a pod was deleted, its owner goes first. The reconcile can create that object
+        // again at once, whereas other urgent reconciles may be waiting for servers that do not answer.
         if (change.Type == WatchEventType.Deleted && typeof(TChanged) != typeof(TEntity))
             _queue.AddFirst(key);
         else
@@ -133,7 +137,8 @@ public sealed class Controller<TEntity> : IController, IDisposable
         }
         catch (Exception) when (cancellationToken.IsCancellationRequested)
         {
-            // Shutting down, which a gRPC call reports in its own way. The next process reconciles every key.
+            // The process is shutting down. Any exception is ignored now, because a canceled gRPC call throws its own
+            // type. No work is lost, because the next process reconciles every key.
         }
         catch (OperationCanceledException) when (limit.IsCancellationRequested)
         {

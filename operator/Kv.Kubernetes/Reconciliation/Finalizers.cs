@@ -7,7 +7,8 @@ namespace Kv.Kubernetes.Reconciliation;
 /// was read, the server reports a conflict and the next reconcile retries.</summary>
 public static class Finalizers
 {
-    /// <returns>Null if the object no longer exists.</returns>
+    /// <summary>Removes a finalizer from an object. Returns the updated object, or null if the object no longer
+    /// exists.</summary>
     public static async Task<TEntity?> DetachAsync<TEntity>(
         IKubernetesClient client,
         TEntity entity,

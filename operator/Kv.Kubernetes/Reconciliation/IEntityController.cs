@@ -2,8 +2,8 @@ using k8s.Models;
 
 namespace Kv.Kubernetes.Reconciliation;
 
-/// <summary>Reconciles the actual state with an object's spec. It receives a copy of the cached object, is never called
-/// concurrently for the same key, and must be idempotent.</summary>
+/// <summary>Makes the actual state match an object's spec. A controller receives a copy of the cached object, is never
+/// called concurrently for the same key, and must be idempotent.</summary>
 public interface IEntityController<TEntity>
     where TEntity : k8s.IKubernetesObject<V1ObjectMeta>
 {

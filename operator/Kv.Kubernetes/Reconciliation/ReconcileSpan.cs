@@ -31,6 +31,7 @@ public static class ReconcileSpan
         return span.SetTag("k8s.object.name", key.Name);
     }
 
+    /// <summary>Records the result of the reconcile in the current span.</summary>
     /// <param name="result">The same value as the result label of the metrics.</param>
     internal static void SetResult(string result)
     {

@@ -21,8 +21,7 @@ internal sealed class Reconciler<TEntity>(
     private readonly Dictionary<ObjectKey, TEntity> _ended = [];
     private bool _hasBegun;
 
-    /// <summary>Marks the start of reconciling.</summary>
-    /// <returns>All cached objects.</returns>
+    /// <summary>Starts to record deletions, because this process now reconciles. Returns all cached objects.</summary>
     public IReadOnlyList<TEntity> Begin()
     {
         lock (_lock)
@@ -32,8 +31,8 @@ internal sealed class Reconciler<TEntity>(
 
     public TEntity? Find(ObjectKey key) => cache.Get(key);
 
-    /// <summary>Saves a deleted object's last state for DeletedAsync. Does nothing on a standby replica, where the
-    /// entries would only accumulate.</summary>
+    /// <summary>Saves a deleted object's last state for DeletedAsync. A replica that is not the leader saves nothing,
+    /// because the entries would only accumulate there.</summary>
     public void Observe(EntityChange<TEntity> change)
     {
         lock (_lock)
@@ -47,7 +46,8 @@ internal sealed class Reconciler<TEntity>(
         }
     }
 
-    /// <returns>Null if there was nothing to do.</returns>
+    /// <summary>Calls the handler that matches the state of the key's object. Returns null if there was nothing to
+    /// do.</summary>
     public async Task<ReconciliationResult<TEntity>?> RunAsync(ObjectKey key, CancellationToken cancellationToken)
     {
         var cached = cache.Get(key);

@@ -6,7 +6,8 @@ using Kv.Plugin.Screens;
 
 namespace Kv.Plugin.Clusters;
 
-/// <summary>Changes a KvCluster as a manifest could, and shows the operator's progress.</summary>
+/// <summary>Changes a KvCluster only in ways that a manifest could too, and then shows the operator's
+/// progress.</summary>
 internal sealed record ClusterChange(Kubectl Kubectl, Screen Screen, string Name)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
@@ -16,7 +17,8 @@ internal sealed record ClusterChange(Kubectl Kubectl, Screen Screen, string Name
 
     public TimeSpan Timeout { get; init; }
 
-    /// <summary>Tells the cluster from one of the same name at another site.</summary>
+    /// <summary>The cluster's name, with the context and namespace that the user gave. Messages use this text because
+    /// another site may have a cluster of the same name.</summary>
     public string Title => Name + Kubectl.Place;
 
     public string Entity => $"{ClusterView.Resource}/{Name}";
@@ -32,7 +34,8 @@ internal sealed record ClusterChange(Kubectl Kubectl, Screen Screen, string Name
 
     public Task PatchAsync(JsonObject patch) => Kubectl.PatchAsync(Entity, patch);
 
-    /// <param name="value">Null removes the annotation. A removal is sent even after Ctrl-C.</param>
+    /// <summary>Sets an annotation of the cluster, or removes the annotation if the value is null. A removal is sent
+    /// even after the user has pressed Ctrl-C.</summary>
     public Task AnnotateAsync(string name, string? value) =>
         (value is null ? this with { Kubectl = Kubectl with { Interrupted = default } } : this).PatchAsync(
             JsonPaths.Nest("metadata.annotations", new JsonObject { [name] = value }));
@@ -40,12 +43,15 @@ internal sealed record ClusterChange(Kubectl Kubectl, Screen Screen, string Name
     public Task<ClusterView> FollowAsync(Func<ClusterView, bool> isDone) =>
         FollowAsync(isDone, each => each.Status.Text(StatusField.Message));
 
-    /// <param name="describe">The text to print whenever it changes.</param>
+    /// <summary>Polls the cluster until <paramref name="isDone"/> returns true, and returns the cluster's last
+    /// state.</summary>
+    /// <param name="describe">Returns the progress text, which is printed whenever it changes.</param>
     public async Task<ClusterView> FollowAsync(Func<ClusterView, bool> isDone, Func<ClusterView, string> describe) =>
         new(await FollowAsync(Entity, [Entity], json => isDone(new(json)), json => describe(new(json))), Kubectl);
 
-    /// <summary>Waits for the cluster, and returns false after a limit.</summary>
-    /// <param name="describe">Null to print nothing.</param>
+    /// <summary>Polls the cluster until <paramref name="isDone"/> returns true. Returns false if that has not happened
+    /// within the limit.</summary>
+    /// <param name="describe">Returns the progress text. If it is null, no progress is printed.</param>
     public async Task<bool> HappensWithinAsync(
         TimeSpan limit, Func<ClusterView, bool> isDone, Func<ClusterView, string>? describe = null)
     {
@@ -53,11 +59,14 @@ internal sealed record ClusterChange(Kubectl Kubectl, Screen Screen, string Name
         return isDone(await FollowAsync(each => isDone(each) || clock.Elapsed > limit, describe ?? (_ => "")));
     }
 
-    /// <summary>Waits for an object, and prints the text at a path whenever it changes.</summary>
+    /// <summary>Polls an object until <paramref name="isDone"/> returns true. Prints the object's field at
+    /// <paramref name="path"/> whenever that field changes.</summary>
     public Task<JsonNode> FollowAsync(string entity, Func<JsonNode, bool> isDone, string path) =>
         FollowAsync(entity, [entity], isDone, json => json.Text(path));
 
-    /// <param name="query">The arguments of kubectl get that show how far the entity is.</param>
+    /// <summary>Polls the API server until <paramref name="isDone"/> returns true, and throws after the timeout. Failed
+    /// requests are tolerated for a short time, so that a brief outage does not end the command.</summary>
+    /// <param name="query">The arguments of kubectl get that return the object to look at.</param>
     public async Task<JsonNode> FollowAsync(
         string entity, string[] query, Func<JsonNode, bool> isDone, Func<JsonNode, string>? describe = null)
     {

@@ -5,8 +5,9 @@ using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Clusters;
 
-/// <summary>One version of a KvCluster.</summary>
-/// <param name="source">Has read the object. Suggested commands repeat its flags.</param>
+/// <summary>A KvCluster as it was read at one moment, with the questions that the commands ask about it.</summary>
+/// <param name="source">The kubectl that read the object. Commands that are suggested to the user repeat its
+/// flags.</param>
 internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
 {
     public const string Resource = $"{ResourceKinds.ClusterPlural}.{Names.Group}";
@@ -20,16 +21,18 @@ internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
 
     public string Namespace => json.Text("metadata.namespace");
 
-    /// <summary>The flags of a suggested command. Another namespace or site may have a cluster of this name.</summary>
+    /// <summary>The flags that a suggested command needs to reach this cluster, because another namespace or site may
+    /// have a cluster of the same name.</summary>
     public string Scope => string.Join(' ', ["-n", Namespace, .. source?.QuotedFlags ?? []]);
 
-    /// <summary>Null for the kubeconfig's current context.</summary>
+    /// <summary>The kubeconfig context from which the cluster was read. It is null for the current context.</summary>
     public string? Context => source?.Context;
 
-    /// <summary>Empty until the cluster has formed, and so for a standby.</summary>
+    /// <summary>The etcd cluster ID. It is empty until the cluster has formed, so it is also empty for a
+    /// standby.</summary>
     public string Id => Status.Text(StatusField.ClusterId);
 
-    /// <summary>Names the cluster in a suggested command.</summary>
+    /// <summary>The arguments that name this cluster in a suggested command, such as <c>demo -n shop</c>.</summary>
     public string Arguments => $"{Name} {Scope}";
 
     public string WakeCommand => $"kubectl kv wake {Arguments}";
@@ -44,10 +47,11 @@ internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
 
     public JsonNode? Status => json["status"];
 
-    /// <summary>Null if the cluster has no archive.</summary>
+    /// <summary>The destination to which the cluster writes its archive. It is null if the cluster has no
+    /// archive.</summary>
     public JsonNode? ArchiveDestination => ArchiveDestinationIn(Spec);
 
-    /// <summary>The Secret with the private key for the cluster's backups.</summary>
+    /// <summary>The name of the Secret that holds the private key for the cluster's backups.</summary>
     public string IdentitySecret =>
         Spec.At(SpecField.ArchiveIdentitySecret)?.Text() ??
         Status.At(StatusField.RestoredFromIdentitySecret)?.Text() ??
@@ -56,26 +60,30 @@ internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
 
     public JsonNode[] Members => Status.Items(StatusField.Members);
 
-    /// <summary>Whether the status was written for the present spec.</summary>
+    /// <summary>Whether the operator has seen the present spec, so that the status describes that spec.</summary>
     public bool IsObserved => Status.Number(StatusField.ObservedGeneration) >= json.Number("metadata.generation");
 
-    /// <summary>Whether all members serve. A refused or failed change keeps such a cluster from being Ready.</summary>
+    /// <summary>Whether all members serve. That can be true although the cluster is not Ready, because an invalid spec
+    /// or a failed rollout keeps the condition Ready false.</summary>
     public bool IsUp => Says(ConditionTypes.Ready) ||
         (Says(ConditionTypes.Available) &&
             Status.Number(StatusField.ReadyReplicas) >= Spec.Number(SpecField.Replicas) &&
             (Says(ConditionTypes.SpecValid, "False") || Status.At(StatusField.FailedRollout) is not null));
 
-    /// <summary>A pause changes the phase, but not what the cluster is.</summary>
+    /// <summary>Whether the cluster is a standby. A paused standby has the phase Paused, so it is recognized by having
+    /// a standby's status and no cluster ID.</summary>
     public bool IsStandby => Status.Text(StatusField.Phase) == ClusterPhases.Standby ||
         (Status.Text(StatusField.Phase) == ClusterPhases.Paused && Id == "" &&
             Status.At(StatusField.Standby) is not null);
 
-    /// <summary>Whether it is sealed, replaced or a standby. It then does not become ready by itself.</summary>
+    /// <summary>Whether the cluster is a standby, has been sealed for a switchover, or has been replaced by its
+    /// standby. Such a cluster does not become ready by itself, so a command must not wait for that.</summary>
     public bool IsOutOfService => IsStandby || IsReplaced || Status.Items(StatusField.Conditions).Any(
         each => each.Text("type") is ConditionTypes.Ready or ConditionTypes.Degraded &&
             each.Text("reason") is Reasons.Sealed or Reasons.Replaced);
 
-    /// <summary>Whether it has seen the mark that a promoted standby puts in its archive.</summary>
+    /// <summary>Whether the cluster has found the notice that a promoted standby writes into its source's
+    /// archive.</summary>
     public bool IsReplaced => Status.IsTrue(StatusField.ArchiveReplaced);
 
     public bool IsSealed => Status.Text(StatusField.SealStep) is nameof(SealStep.Sealing) or nameof(SealStep.Sealed);
@@ -94,14 +102,16 @@ internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
             ? null
             : spec.At(SpecField.ArchiveDestination) ?? spec.At(SpecField.SnapshotsDestination);
 
-    /// <summary>The selector of the members' pods.</summary>
+    /// <summary>Returns the label selector for the pods of a cluster's members.</summary>
     public static string PodsOf(string name) => $"{Names.AppName}={Names.AppNameValue},{Names.Cluster}={name}";
 
     public JsonNode? Condition(string type) =>
         Array.Find(Status.Items(StatusField.Conditions), each => each.Text("type") == type);
 
-    /// <summary>All that is wrong, the worst first. An earlier operator writes only the condition Degraded, and may
-    /// have left an old list alone.</summary>
+    /// <summary>The problems that the operator reports, the worst first. An operator of an earlier release writes only
+    /// the condition Degraded, and after a downgrade it leaves an outdated status.problems in place. So the list counts
+    /// only if it contains the reason of Degraded. Otherwise the result is that condition alone, or one null
+    /// item.</summary>
     public JsonNode?[] Problems
     {
         get
@@ -120,7 +130,7 @@ internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
     /// <summary>Returns the value of the cluster's annotation, or an empty text if there is none.</summary>
     public string Annotation(string name) => (json.At("metadata.annotations")?[name]).Text();
 
-    /// <summary>This cluster's snapshots in a list, newest first.</summary>
+    /// <summary>Picks this cluster's KvSnapshots from a list, and returns the newest first.</summary>
     public JsonNode[] SnapshotsIn(JsonNode? list) =>
     [
         .. list.Items("items").Where(each => each.Text(SnapshotField.Cluster) == Name)

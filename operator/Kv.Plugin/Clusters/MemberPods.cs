@@ -4,8 +4,9 @@ using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Clusters;
 
-/// <summary>The members' pods. Unlike the status, they are current even if no operator runs.</summary>
-/// <param name="list">Null if the user may not list pods.</param>
+/// <summary>The pods of a cluster's members. Unlike the cluster's status, the pods are current even if no operator
+/// runs.</summary>
+/// <param name="list">The list of pods from kubectl. It is null if the user may not list pods.</param>
 internal sealed class MemberPods(ClusterView cluster, JsonNode? list)
 {
     /// <summary>The number of members that are ready according to both the status and their pods.</summary>
@@ -16,8 +17,9 @@ internal sealed class MemberPods(ClusterView cluster, JsonNode? list)
 
     private long Reported => cluster.Status.Number(StatusField.ReadyReplicas) ?? 0;
 
-    /// <summary>Whether the status calls a member healthy although its pod is not. A new member serves shortly before
-    /// its first probe, which is no contradiction unless the status counts it as ready.</summary>
+    /// <summary>Whether the status calls a member healthy although the member's pod is not ready. A new member serves
+    /// shortly before its first readiness probe. So a pod that exists contradicts the status only if the status also
+    /// counts more ready members than the pods confirm.</summary>
     public bool Contradicts(JsonNode member) => list is not null && member.IsTrue(MemberField.Healthy) &&
         StateOf(member) != "Running" && (ReadyCount < Reported || StateOf(member) == "none");
 
@@ -30,7 +32,7 @@ internal sealed class MemberPods(ClusterView cluster, JsonNode? list)
         string? waiting = pod.Items("status.initContainerStatuses").Concat(pod.Items("status.containerStatuses"))
             .Select(each => each.Text("state.waiting.reason")).FirstOrDefault(reason => reason.Length > 0);
 
-        // A pod on a dead node keeps its phase. Only this condition changes.
+        // A pod on a dead node keeps the phase Running. Only its condition Ready changes.
         bool isReady =
             pod.Items("status.conditions").Any(each => each.Text("type") == "Ready" && each.Text("status") == "True");
         string phase = pod.Text("status.phase");

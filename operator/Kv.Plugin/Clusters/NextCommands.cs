@@ -3,12 +3,15 @@ using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Clusters;
 
-/// <summary>The command to paste for each problem. It makes the change that cures the problem. If the cure lies outside
-/// the cluster, or needs a person's judgement first, it shows what that person must see.</summary>
+/// <summary>Chooses the command that the user should run for each problem. Where possible, the command makes the change
+/// that cures the problem. If the cure lies outside the cluster, or needs a person's judgement first, the command shows
+/// the facts that the person needs.</summary>
 internal static class NextCommands
 {
-    /// <param name="scope">See <see cref="ClusterView.Scope"/>.</param>
-    /// <returns>Null for a reason that is not known, as from a later operator.</returns>
+    /// <summary>Returns the command for a problem's reason. Returns null if the reason has no command, as may be the
+    /// case for a reason of a later operator.</summary>
+    /// <param name="scope">The flags that select the cluster's namespace and site, from
+    /// <see cref="ClusterView.Scope"/>.</param>
     public static string? For(string reason, string name, string scope)
     {
         string cluster = $"{name} {scope}";

@@ -5,7 +5,7 @@ using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Clusters;
 
-/// <summary>The private keys that older backups need, and that the identity Secret lacks.</summary>
+/// <summary>Reports the private keys that older backups need, but that the cluster's identity Secret lacks.</summary>
 internal static class OldKeys
 {
     public static IEnumerable<Finding> Find(ClusterView cluster) => MissingIn(cluster).Select(key => Finding.Warning(

@@ -5,11 +5,12 @@ using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Clusters;
 
-/// <summary>Compares a spec with charts/kv-cluster/values-production.yaml. It checks that each safeguard is set, not
-/// its size, and whatever its source: a bucket in any cloud counts, and so does a user's own affinity.</summary>
+/// <summary>Compares a spec with the recommended settings in charts/kv-cluster/values-production.yaml. The comparison
+/// only checks that each safeguard is present, and accepts any size and any way of providing it. For example, a bucket
+/// in any cloud counts, and so does a user's own affinity.</summary>
 internal static class ProductionGaps
 {
-    /// <summary>Each missing safeguard, with the field that sets it.</summary>
+    /// <summary>Describes each safeguard that the cluster lacks, with the field that turns the safeguard on.</summary>
     public static IEnumerable<string> Of(ClusterView cluster)
     {
         JsonNode? spec = cluster.Spec;
@@ -49,7 +50,7 @@ internal static class ProductionGaps
         return safeguards.Where(each => !each.IsSet).Select(each => each.Safeguard);
     }
 
-    // A limit without a request is no gap, because Kubernetes then takes the limit as the request.
+    // A limit without a request is fine, because Kubernetes then uses the limit as the request.
     private static bool RequestsLessMemoryThanItsLimit(JsonNode? spec)
     {
         decimal? request = Quantities.AmountOf(spec.Text($"{SpecField.ResourcesRequests}.memory"));

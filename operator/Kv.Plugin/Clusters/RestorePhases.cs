@@ -5,7 +5,7 @@ using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Clusters;
 
-/// <summary>How far a KvRestore is.</summary>
+/// <summary>Reads from a KvRestore's status how far the restore has got.</summary>
 internal static class RestorePhases
 {
     public static bool IsAwaitingConfirmation(JsonNode restore) =>

@@ -4,10 +4,11 @@ using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Clusters;
 
-/// <summary>Suggested commands that name two sites.</summary>
+/// <summary>Builds the commands, suggested to the user, that name both a source and a standby.</summary>
 internal static class SiteHints
 {
-    /// <param name="verb">standby or switchover.</param>
+    /// <summary>Builds a plugin command that is run against the source, and names the standby with flags.</summary>
+    /// <param name="verb">The subcommand, which is "standby" or "switchover".</param>
     public static string Command(string verb, ClusterView source, ClusterView standby)
     {
         string context = standby.Context is { } named ? Kubectl.Quote(named) : "\"$(kubectl config current-context)\"";
@@ -16,8 +17,8 @@ internal static class SiteHints
             FlagsFor(source, standby.Namespace, standby.Name);
     }
 
-    /// <summary>The command that makes the old source a standby of a promoted cluster, which does not know the old
-    /// source's context.</summary>
+    /// <summary>Builds the command that makes the old source a standby of a promoted cluster. The command has a
+    /// placeholder for the old source's context, because the promoted cluster does not know that context.</summary>
     public static string CommandToBeFollowed(ClusterView promoted)
     {
         JsonNode? old = promoted.Spec.At(SpecField.Standby);
@@ -26,7 +27,8 @@ internal static class SiteHints
             old.At(StandbyField.Cluster)?.Text() ?? promoted.Name);
     }
 
-    /// <summary>The same command for a replaced cluster, which does not know where its successor runs.</summary>
+    /// <summary>Builds the command that makes a replaced cluster a standby of its successor. The command has
+    /// placeholders, because the replaced cluster does not know where its successor runs.</summary>
     public static string CommandToFollowFrom(ClusterView replaced) =>
         $"kubectl kv standby {replaced.Name} --context=NEW-SITE -n ITS-NAMESPACE " +
         $"--to-context={Kubectl.Quote(replaced.Context ?? "THIS-SITE")} --to-namespace={replaced.Namespace}";

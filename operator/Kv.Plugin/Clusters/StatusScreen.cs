@@ -11,8 +11,10 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
 {
     private bool IsDown => cluster.Says(ConditionTypes.Available, "False");
 
-    /// <param name="pods">Null if the user may not list pods. The same applies to <paramref name="snapshots"/>.</param>
-    /// <returns>Whether the cluster is free of faults.</returns>
+    /// <summary>Writes the whole output of <c>kubectl kv status</c>.</summary>
+    /// <param name="pods">The list of the members' pods. It is null if the user may not list pods.</param>
+    /// <param name="snapshots">The list of KvSnapshots. It is null if the user may not list them.</param>
+    /// <returns>False if the cluster has a serious problem. Warnings do not count.</returns>
     public bool Write(JsonNode? pods, JsonNode? snapshots)
     {
         var present = new MemberPods(cluster, pods);
@@ -27,7 +29,8 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         bool isOldSource = cluster is { IsAsleep: true, IsReplaced: true };
         string doing = isOldSource ? cluster.HibernationNotice : cluster.Status.Text(StatusField.Message);
 
-        // The message of a ready cluster calls it healthy, which a fault that only the plugin lists would contradict.
+        // The status message of a ready cluster says that the cluster is healthy. That message is left out if the
+        // status is outdated, or if the plugin has found a serious problem that the operator does not list.
         bool isContradicted = isOutdated || (!isWell && cluster.Says(ConditionTypes.Ready));
         if (!isContradicted && findings.All(each => each.Message != doing))
             screen.Line(doing);
@@ -40,7 +43,7 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         WriteFacts();
         WriteBackups(snapshots);
 
-        // During an outage, this list would only push the advice off the screen.
+        // During an outage, the list of missing production settings would only push the advice off the screen.
         if (!IsDown || cluster.IsStandby)
             WriteProductionGaps();
         WriteFindings(findings.Where(each => !each.IsFault));
@@ -101,11 +104,12 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
 
     private bool MayReturnTo(long? recovery)
     {
-        // While the other site serves, a return would make a second writer.
+        // While the other site serves, a return to this site's old volumes would make both sites accept writes.
         if (cluster.IsOutOfService)
             return false;
 
-        // A site that was promoted again still has the volumes of its time as the old source.
+        // A site that was once a source, and was later promoted again, still has the volumes from its time as the
+        // source. Such a site is offered only the volumes of its latest recovery.
         bool wasSource =
             (cluster.Status.At(StatusField.SetAside) ?? cluster.Spec.At(SpecField.StandbySetAside)) is not null;
         return wasSource ? recovery == cluster.Status.Number(StatusField.LastRecoveryNumber) : recovery > 0;

@@ -10,9 +10,9 @@ using static Kv.Plugin.Commands.Invocation;
 
 namespace Kv.Plugin.Commands;
 
-/// <summary>Runs <c>kv-node data accept</c> on a member's volume, in a pod like the member's. The cluster is paused
-/// meanwhile, so that the operator does not start the member. If something else does, the files' locks keep the two
-/// apart.</summary>
+/// <summary>Runs <c>kv-node data accept</c> on a member's volume, in a pod that is modeled on the member's pod. The
+/// cluster is paused meanwhile, so that the operator does not start the member. If something else starts the member,
+/// file locks keep the two processes from using the data at once.</summary>
 internal static class AcceptCommand
 {
     private const string Container = "kv-node";
@@ -122,7 +122,8 @@ internal static class AcceptCommand
         string[] arguments = ["data", "accept", ValueOf("--data-dir="), .. isLogOnly ? new[] { LogOnly.Name } : []];
         node["args"] = new JsonArray([.. arguments.Select(each => (JsonNode)each)]);
 
-        // Variables, because an earlier release would refuse the flags.
+        // These settings are passed as environment variables, because an image of an earlier release would refuse them
+        // as flags.
         Set("KV_WAL_DIR", ValueOf("--wal-dir="));
         if (Array.Find(cluster.Members, each => each.Text(MemberField.Name) == member.Name())
             .Text(MemberField.Id) is { Length: > 0 } id)
@@ -136,7 +137,8 @@ internal static class AcceptCommand
             spec.Remove(field);
         (spec["containers"], spec["restartPolicy"]) = (new JsonArray(node), "Never");
 
-        // Policies may require the other labels. With these, Services and the operator would take it for a member.
+        // The pod keeps the member's labels, because admission policies may require them. Only the labels by which
+        // Services and the operator recognize a member are changed or removed.
         JsonObject labels = member.At("metadata.labels")!.DeepClone().AsObject();
         labels[Names.AppName] = "kv-accept";
         foreach (string name in (string[])[Names.Cluster, Names.Member, Names.Serving])

@@ -9,15 +9,15 @@ using Kv.Plugin.Sites;
 
 namespace Kv.Plugin.Commands;
 
-/// <summary>Builds and runs a Job with <c>archive undo</c>, <c>history</c> or <c>lost-writes</c>. It has the settings
-/// of the archiver's pod, so it can reach both the archive and the cluster.</summary>
+/// <summary>Builds and runs a Job that executes <c>archive undo</c>, <c>history</c> or <c>lost-writes</c>. The Job
+/// copies the settings of the archiver's pod, so that it can reach both the archive and the cluster.</summary>
 internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode archiver, string command)
 {
     private const string Container = "archiver";
     private const long WantedBytes = 1L << 30;
 
-    /// <summary>After this many FailedCreate events, the pod counts as rejected. Fewer may only mean that a quota still
-    /// counts the previous Job.</summary>
+    /// <summary>After this many FailedCreate events, the Job's pod counts as rejected. Fewer events may only mean that
+    /// a quota still counts the previous Job.</summary>
     private const int RefusalsMax = 3;
 
     private const int AttemptsMax = 3;
@@ -26,21 +26,22 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
     private static readonly TimeSpan RefusedMax = TimeSpan.FromSeconds(12);
     private static readonly TimeSpan WithoutPodMax = TimeSpan.FromSeconds(45);
 
-    /// <summary>The end of the wait deletes the Job, so it must outlast the replay of a large database.</summary>
+    /// <summary>How long to wait for the Job by default. The Job is deleted when the wait ends, so the wait must
+    /// outlast the replay of a large database.</summary>
     private static readonly TimeSpan RunMax = TimeSpan.FromDays(1);
 
-    /// <summary>The flags that only the archiver has.</summary>
+    /// <summary>The archiver's flags that the Job's commands do not have, and that are therefore not copied.</summary>
     private static readonly string[] ArchiverOnlyFlags =
     [
         "--owner", "--interval", "--keep-for", "--base-interval", "--held-log-bytes", "--listen",
         "--exit-after-failing", "--compress", "--recipient",
     ];
 
-    // Null keeps the archiver's limit.
+    // The memory limit of the Job's container. If it is null, the Job keeps the archiver's limit.
     private long? _memoryBytes;
 
-    // The room for the replayed database, by the operator's rule for a trial restore. Up to WantedBytes, none is
-    // requested.
+    // The disk space for the replayed database, computed as the operator does for a trial restore. The Job requests
+    // ephemeral storage only if this size exceeds WantedBytes.
     private long _scratchBytes =
         ((cluster.Members.Max(each => each.Number(MemberField.DbSize)) ?? 0) / 4 * 5) + (256L << 20);
 
@@ -50,7 +51,8 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
 
     private string IdentitySecret { get; init; } = "";
 
-    /// <param name="other">The archive to read; null for the cluster's own.</param>
+    /// <summary>Reads the cluster and its newest archiver pod, from which the Job is built.</summary>
+    /// <param name="other">The archive to read. If it is null, the Job reads the cluster's own archive.</param>
     public static async Task<ArchiveJob> PrepareAsync(Invocation run, string command, SourceArchive? other = null)
     {
         ClusterView cluster = await run.Change.ReadAsync();
@@ -66,8 +68,9 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
         return job;
     }
 
-    /// <summary>A replay needs more memory than the archiver's default limit, so this raises the limit as far as the
-    /// namespace's LimitRanges allow. The index of small keys can be as large as the database.</summary>
+    /// <summary>Raises the Job's memory limit as far as the namespace's LimitRanges allow, because a replay needs more
+    /// memory than the archiver's default limit. The limit grows with the database, because the index of many small
+    /// keys can be as large as the database.</summary>
     private async Task ChooseMemoryAsync()
     {
         JsonNode container = ArchiverIn(archiver.At("spec"));
@@ -93,8 +96,9 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
         pod["volumes"] = JsonPaths.CopyOf(pod.Items("volumes").Where(each => mounted.Contains(each.Text("name"))));
         (pod["containers"], pod["restartPolicy"]) = (new JsonArray(container), "Never");
 
-        // Admission webhooks inject their containers again. The pod stays on the archiver's node only if the archive is
-        // on a claim, because a ReadWriteOnce volume can be shared only within one node.
+        // The init containers are dropped, because admission webhooks inject theirs again. The pod stays on the
+        // archiver's node only if the archive is on a PVC, because a ReadWriteOnce volume can be shared only within one
+        // node.
         pod.Remove("initContainers");
         if (cluster.ArchiveDestination.At(DestinationField.Claim) is null)
             pod.Remove("nodeName");
@@ -123,12 +127,12 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
         };
     }
 
-    /// <summary>The Job is deleted afterwards, because its output names keys.</summary>
-    /// <param name="isComplete">Whether a log has the whole result.</param>
-    /// <returns>The log, and why it is not complete.</returns>
+    /// <summary>Runs the Job to its end. The Job is then deleted, because its log contains the names of keys.</summary>
+    /// <param name="isComplete">Returns whether a log contains the whole result.</param>
+    /// <returns>The Job's log, and the cause if the log is incomplete. The cause is null after a success.</returns>
     public async Task<(string Log, string? Failure)> RunAsync(string[] flags, Func<string, bool> isComplete)
     {
-        // A repeated undo would report its own writes as conflicts.
+        // A Job that writes is not retried, because a repeated undo would report its own writes as conflicts.
         bool writes = flags.Any(flag => flag.StartsWith("--apply=", StringComparison.Ordinal));
         for (int attempt = 1; ; attempt++)
         {
@@ -140,7 +144,8 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
         }
     }
 
-    /// <returns>Null if the pod was taken away.</returns>
+    /// <summary>Runs the Job once. If the namespace refuses the Job's pod, this tries again with fewer resources.
+    /// Returns null if the pod was evicted or deleted.</summary>
     private async Task<(string Log, string? Failure)?> TryRunAsync(string[] flags, Func<string, bool> isComplete)
     {
         string name = (await run.Kubectl.CreateAsync(Build(flags))).Name();
@@ -173,7 +178,8 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
         return await TryRunAsync(flags, isComplete);
     }
 
-    /// <returns>Why the Job cannot create its pod; null once the pod has started or is lost.</returns>
+    /// <summary>Waits for the Job's pod to start. Returns the cause if the Job cannot create its pod. Returns null once
+    /// the pod has started, or if the pod is already lost.</summary>
     private async Task<string?> WaitForPodAsync(string name)
     {
         var clock = Stopwatch.StartNew();
@@ -216,14 +222,16 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
         if (ended.Text("reason") == "OOMKilled")
             return (output, "it ran out of memory. Set a higher limit in spec.archive.resources");
 
-        // The error suggests --identity, which the plugin does not have: it passes the key through a Secret.
+        // The Job's error suggests the flag --identity. The plugin has no such flag, because it passes the key through
+        // a Secret, so the error is reworded.
         return (output, error.Contains("--identity", StringComparison.Ordinal)
             ? $"the archive is encrypted. Create the Secret {IdentitySecret} with the private key in its key identity"
             : error is "" ? $"it ended without a result ({ended.Text("reason")})" : error);
     }
 
-    /// <summary>Watches our container, because a Job never completes while an injected sidecar runs.</summary>
-    /// <returns>The Job's pod; null if it is gone.</returns>
+    /// <summary>Waits until the Job's main container has ended. The Job's own status does not help, because a Job never
+    /// completes while an injected sidecar runs.</summary>
+    /// <returns>The Job's pod, or null if the pod no longer exists.</returns>
     private async Task<JsonNode?> WaitForEndAsync(string name)
     {
         ClusterChange patient = run.IsGiven(Invocation.Minutes) ? run.Change : run.Change with { Timeout = RunMax };
@@ -263,7 +271,7 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
             .Where(flag => !ArchiverOnlyFlags.Contains(flag.Split('=')[0]))
             .Select(flag => flag.StartsWith("--to=", StringComparison.Ordinal) ? $"--from={flag[5..]}" : flag);
 
-        // Kubernetes expands $(NAME) in arguments.
+        // Each $ is doubled, because Kubernetes expands $(NAME) in a container's arguments.
         string[] arguments =
             ["archive", command, .. kept, .. flags.Select(flag => flag.Replace("$", "$$", StringComparison.Ordinal))];
         container["args"] = new JsonArray([.. arguments.Select(each => (JsonNode)each)]);
@@ -274,7 +282,7 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
         JsonArray variables = (container["env"] ??= new JsonArray()).AsArray();
         variables.Add((JsonNode)new JsonObject { ["name"] = UndoOutput.FormatVariable, ["value"] = "json" });
 
-        // Older files may be encrypted even if new ones are not.
+        // The Job always gets the private key, because older files may be encrypted even if new files are not.
         variables.Add(SecretVariable.Of("AGE_IDENTITY", IdentitySecret, "identity"));
         return container;
     }

@@ -3,12 +3,13 @@ using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Commands;
 
-/// <summary>The result of a Job that lists changes from an archive. The other lines of its log are notes, which go to
-/// the standard error.</summary>
-/// <param name="ExitCode">1 if the list may be incomplete.</param>
+/// <summary>The result of a Job that lists changes from an archive. The lines of the Job's log that are not part of the
+/// list are notes, and are written to the standard error.</summary>
+/// <param name="ExitCode">The command's exit code, which is 1 if the list may be incomplete.</param>
 internal sealed record ArchiveListing(string[] Lines, int ExitCode)
 {
-    // The result must fit in the pod's log. The kubelet keeps 10 MiB of it.
+    // The number of listed changes is limited, because the list must fit in the pod's log, of which the kubelet keeps
+    // 10 MiB.
     private const int ChangesMax = 5000;
 
     public static Option<int> CreateLimit(int usual) =>
@@ -20,6 +21,7 @@ internal sealed record ArchiveListing(string[] Lines, int ExitCode)
 
     public static bool IsJsonList(string line) => line is ['[', .., ']'];
 
+    /// <summary>Runs the Job, and separates the list from the notes in its log.</summary>
     /// <param name="isResult">Whether a line of the log is part of the list.</param>
     public static async Task<ArchiveListing> ReadAsync(ArchiveJob job, string[] flags, Func<string, bool> isResult)
     {

@@ -8,7 +8,8 @@ using Kv.Primitives;
 
 namespace Kv.Plugin.Commands;
 
-/// <summary>A moment of the archive, in the forms that a manifest and a Job need.</summary>
+/// <summary>A point in the archive's history that the user has chosen by time, by revision, or by the deletion of a
+/// key. It can be written as fields of a manifest or as flags of a Job.</summary>
 internal sealed record ArchiveMoment(string? Time, long? Revision, string? DeletedKey, int? Timeline)
 {
     private static readonly Option<string?> To =
@@ -26,7 +27,7 @@ internal sealed record ArchiveMoment(string? Time, long? Revision, string? Delet
             .Where(flag => !flag.EndsWith('='))
             .Concat(DeletedKey is null ? [] : [$"--before-deletion-of={DeletedKey}"]);
 
-    /// <summary>Returns null if the command names no moment.</summary>
+    /// <summary>Reads the moment from the command line. Returns null if the command line names no moment.</summary>
     public static ArchiveMoment? Read(Invocation run) => (run.Of(To), run.Of(Before)) switch
     {
         (null, null) => null,
@@ -48,7 +49,8 @@ internal sealed record ArchiveMoment(string? Time, long? Revision, string? Delet
         return TimeText.ParseSpan(text) is { Ticks: > 0 } age ? TextOf(DateTimeOffset.UtcNow - age) : null;
     }
 
-    /// <summary>The value of <c>spec.bootstrap.fromSnapshot.archive</c>. The API server drops nulls.</summary>
+    /// <summary>Builds the value of <c>spec.bootstrap.fromSnapshot.archive</c>. Unused fields are null, which is
+    /// harmless because the API server drops them.</summary>
     public JsonObject Of(ClusterView cluster) => new()
     {
         [MomentField.Cluster] = cluster.Name,

@@ -4,7 +4,7 @@ using Kv.Plugin.Sites;
 
 namespace Kv.Plugin.Commands;
 
-/// <summary>The flags that name a new site's own bucket, by the field of a store that each sets.</summary>
+/// <summary>The flags that name a new site's own bucket. Each flag sets one field of the bucket in the spec.</summary>
 internal static class BucketOptions
 {
     private static readonly Dictionary<string, Option<string?>> Fields = new()

@@ -8,7 +8,8 @@ using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Commands;
 
-/// <summary>Parses the command line, completes it, and turns failures into messages.</summary>
+/// <summary>Parses the command line and runs the subcommand. It also offers shell completions, and turns failures into
+/// messages for the user.</summary>
 internal sealed class CommandTree
 {
     private const int ExitInterrupted = 130;
@@ -70,7 +71,8 @@ internal sealed class CommandTree
         }
     }
 
-    /// <summary>Prints one candidate per line, as kubectl expects. The last word may be empty.</summary>
+    /// <summary>Prints the shell completions for the last typed word, one on each line as kubectl expects. The last
+    /// word may be empty.</summary>
     private async Task<int> CompleteAsync(string[] typed)
     {
         (string[] before, string word) = typed is [.. var start, var last] ? (start, last) : ([], "");

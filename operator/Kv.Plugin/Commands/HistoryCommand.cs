@@ -6,8 +6,8 @@ using static Kv.Plugin.Commands.Invocation;
 
 namespace Kv.Plugin.Commands;
 
-/// <summary>Runs <c>archive history</c> in a Job. Its log has notes as text, and the changes as one JSON array.
-/// </summary>
+/// <summary>Runs <c>archive history</c> in a Job. The Job's log has the changes as one JSON array, and notes as lines
+/// of text.</summary>
 internal static class HistoryCommand
 {
     private static readonly Option<string?> Key = Text("--of", "the key");

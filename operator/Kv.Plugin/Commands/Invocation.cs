@@ -5,7 +5,8 @@ using Kv.Plugin.Screens;
 
 namespace Kv.Plugin.Commands;
 
-/// <summary>The arguments that several commands share, and their values in one run.</summary>
+/// <summary>Defines the arguments that several commands share, and holds their values for one run of the
+/// plugin.</summary>
 internal sealed class Invocation(ParseResult parsed, CancellationToken interrupted)
 {
     public static Option<string?> Namespace { get; } = Global("--namespace", "the cluster's namespace", "-n");
@@ -58,7 +59,7 @@ internal sealed class Invocation(ParseResult parsed, CancellationToken interrupt
         new(name, aliases) { Description = description, Recursive = true };
 }
 
-/// <summary>A subcommand and what it does. The result is the exit code.</summary>
+/// <summary>A subcommand, with the function that carries it out and returns the exit code.</summary>
 internal sealed record Subcommand(Command Command, Func<Invocation, Task<int>> Run)
 {
     public static Subcommand Of(string name, string description, Symbol[] symbols, Func<Invocation, Task<int>> run)

@@ -32,7 +32,8 @@ internal static class LostWritesCommand
         ClusterView cluster = await run.Change.ReadAsync();
         ArchiveJob job = await ArchiveJob.PrepareAsync(run, "lost-writes", ArchiveOf(cluster));
 
-        // Only JSON has the values. They pass through the pod's log, so they are read only on request.
+        // Only the JSON output includes the keys' values. The values pass through the pod's log, so the Job prints them
+        // only if the user asks for JSON.
         string[] flags = [limit, $"--write-out={(run.Of(Json) ? "json" : "table")}", .. PointOf(run, cluster)];
         ArchiveListing listing =
             await ArchiveListing.ReadAsync(job, flags, run.Of(Json) ? ArchiveListing.IsJsonList : IsOfTable);
@@ -52,7 +53,8 @@ internal static class LostWritesCommand
                 "the old source's archive");
         }
 
-        // A replaced cluster may have been promoted itself once, and still have that spec.standby.
+        // A replaced cluster reads its own archive. This case comes first, because such a cluster may once have been a
+        // standby itself, and may still have the spec.standby from that time.
         if (cluster.IsReplaced && cluster.ArchiveDestination is not null)
             return SourceArchive.WrittenBy(cluster);
         return cluster.Spec.At(SpecField.Standby) is not null
@@ -62,7 +64,9 @@ internal static class LostWritesCommand
                 "promoted cluster, add that field again: it has no effect on a cluster that serves");
     }
 
-    /// <summary>The mark has the revision of the promotion. Until it is set, the status has that.</summary>
+    /// <summary>Returns the Job's flags that name the old source and the revision of the promotion. The Job can read
+    /// that revision from the notice in the source's archive, but the notice may not be written yet. So a promoted
+    /// cluster passes the revision from its own status.</summary>
     private static IEnumerable<string> PointOf(Invocation run, ClusterView cluster)
     {
         string known = cluster.IsReplaced ? cluster.Id : cluster.Status.Text(StatusField.StandbySourceId);

@@ -15,7 +15,8 @@ internal static class OtherSite
     public static Option<bool> Print { get; } =
         Invocation.Flag("--print", "change nothing, and print manifests for Git");
 
-    // kubectl takes the last of two --context flags.
+    // Selects the standby's cluster. The standby's context is simply appended to the flags, because kubectl uses the
+    // last of two --context flags.
     public static ClusterChange Of(Invocation run) => run.Change with
     {
         Name = run.Of(ToCluster) ?? run.Name,

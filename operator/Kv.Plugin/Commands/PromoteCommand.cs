@@ -8,7 +8,7 @@ using Kv.Plugin.Sites;
 
 namespace Kv.Plugin.Commands;
 
-/// <summary>Promotes a standby without its source, and shows what is left to do.</summary>
+/// <summary>Promotes a standby without the cooperation of its source, and shows the user which steps remain.</summary>
 internal static class PromoteCommand
 {
     private static readonly TimeSpan MarkMax = TimeSpan.FromSeconds(20);

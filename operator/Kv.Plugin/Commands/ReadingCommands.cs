@@ -10,7 +10,7 @@ using Kv.Plugin.Screens;
 
 namespace Kv.Plugin.Commands;
 
-/// <summary>The commands for which a viewer's rights are enough.</summary>
+/// <summary>The commands that only read, so that the rights of a viewer are enough for them.</summary>
 internal static class ReadingCommands
 {
     private const int ExitFault = 2;
@@ -44,14 +44,14 @@ internal static class ReadingCommands
         };
         var status = new StatusScreen(run.Screen, await ClusterView.ReadAsync(kubectl, name), DateTimeOffset.UtcNow);
 
-        // Only pods that are read after the status can show that it is out of date.
+        // The pods are read after the status, because only newer information can show that the status is out of date.
         JsonNode? pods = await kubectl.FindAsync("pods", $"--selector={ClusterView.PodsOf(name)}");
         return status.Write(pods, await snapshots) ? 0 : ExitFault;
     }
 
     private static async Task<int> BackupsAsync(Invocation run)
     {
-        // Snapshots outlive their cluster.
+        // The cluster may be missing, because KvSnapshots outlive their cluster.
         JsonNode list = await run.Kubectl.GetAsync(ClusterView.Snapshots);
         JsonNode? found = await run.Kubectl.FindAsync($"{ClusterView.Resource}/{run.Name}");
         var cluster = new ClusterView(found ?? JsonPaths.Nest("metadata.name", run.Name), run.Kubectl);

@@ -14,8 +14,8 @@ namespace Kv.Plugin.Commands;
 /// lost, and asks for confirmation.</summary>
 internal static class RecoveryCommands
 {
-    /// <summary>Spec fields that --into omits. They would make the new cluster share backups or names with the
-    /// original, or keep it from starting.</summary>
+    /// <summary>The fields of the spec that --into does not copy. They would make the new cluster share backups or
+    /// names with the original, or keep the new cluster from starting.</summary>
     private static readonly string[] NotCopied =
     [
         SpecField.Bootstrap, SpecField.Snapshots, SpecField.Archive, SpecField.Upgrade, SpecField.ClientService,
@@ -103,8 +103,8 @@ internal static class RecoveryCommands
             "--bucket-as-of needs an age such as 2h, or a time with a zone: 2026-01-31T12:00:00Z")
         : null;
 
-    /// <summary>The operator would not restore over the volumes of a deleted cluster, but wait for a decision.
-    /// </summary>
+    /// <summary>Throws if a cluster of this name exists, or if a deleted one has left volumes. The operator would not
+    /// restore over such volumes, but would wait for a person's decision.</summary>
     private static async Task RefuseLeftVolumesAsync(Kubectl kubectl, string name)
     {
         if (await kubectl.FindAsync($"{ClusterView.Resource}/{name}") is not null)

@@ -12,7 +12,9 @@ namespace Kv.Plugin.Commands;
 /// <c>RestoreReconciler</c> describes the whole protocol.</summary>
 internal static class RestoreInPlace
 {
-    /// <param name="from">The value of <c>spec.from</c>. The API server drops nulls.</param>
+    /// <summary>Restores the cluster in place, and waits until the cluster serves again.</summary>
+    /// <param name="from">The value of <c>spec.from</c>. It may have null fields, because the API server drops
+    /// them.</param>
     public static async Task<int> RunAsync(Invocation run, JsonObject from, long? newRevision)
     {
         JsonNode created = await BeginAsync(run.Change, from, newRevision);

@@ -9,7 +9,7 @@ using static Kv.Plugin.Commands.Invocation;
 
 namespace Kv.Plugin.Commands;
 
-/// <summary>The commands that change a cluster, and cannot lose data.</summary>
+/// <summary>The commands that change a cluster without any risk of losing data.</summary>
 internal static class RoutineCommands
 {
     private static readonly Option<string?> SnapshotName = Text("--name", "the name of the KvSnapshot");

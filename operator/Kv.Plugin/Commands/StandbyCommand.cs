@@ -9,14 +9,17 @@ using Kv.Plugin.Sites;
 
 namespace Kv.Plugin.Commands;
 
-/// <summary>Gives a running cluster a standby: a new one, or its old source. It only creates objects, except for the
-/// old source's KvCluster, and each step is skipped once it is done. So it can be interrupted and run again.</summary>
+/// <summary>Gives a running cluster a standby, which is either a new cluster or the cluster's old source. Apart from
+/// the standby's own KvCluster, the command changes no existing object. Each step is skipped once it is done, so the
+/// command can be interrupted and run again.</summary>
 internal sealed class StandbyCommand(ClusterChange source, ClusterChange standby, StandbyPlan plan)
 {
-    /// <summary>Enough for the members to stop. An earlier operator never sets the volumes aside.</summary>
+    /// <summary>How long to wait for an old source to stop its members and set its volumes aside. The wait needs a
+    /// limit because an operator of an earlier release never does that.</summary>
     private static readonly TimeSpan SetAsideMax = TimeSpan.FromMinutes(5);
 
-    /// <summary>The requests of a past switchover, which must not apply to the cluster's next life.</summary>
+    /// <summary>The annotations that a past switchover has left on the old source. They are removed, so that they do
+    /// not take effect when this cluster serves again.</summary>
     private static readonly string[] OldRequests = [Names.Seal, Names.Unseal, Names.HibernateWithoutSnapshot];
 
     private static readonly Option<string?> Credentials = Invocation.Text(
@@ -87,13 +90,14 @@ internal sealed class StandbyCommand(ClusterChange source, ClusterChange standby
             Screen.Line($"Warning: {warning}", Tone.Warning);
         RequireFound(plan.Copies);
 
-        // No Secret is copied for a KvCluster that the API server would reject.
+        // A dry run comes first, so that no Secret is copied for a KvCluster that the API server would reject.
         if (plan.Kind == TargetKind.NewSite)
             await standby.Kubectl.CreateAsync(plan.Manifest, "--dry-run=server");
         if (plan.ChangesAnything)
             await standby.ConfirmAsync();
 
-        // Until the source has stored its first base, a standby could choose an earlier cluster in the same folder.
+        // Wait for the source's archive. Until the source has stored its first base snapshot there, the standby could
+        // follow an earlier cluster whose archive is in the same folder.
         if (await ConditionWait.ForArchiveAsync(source) is { } unready)
             throw new PluginException($"the source's archive is not ready, so nothing was changed. {Why(unready)}");
         await CreateAsync(plan.Copies);
@@ -147,7 +151,8 @@ internal sealed class StandbyCommand(ClusterChange source, ClusterChange standby
 
     private async Task SetAsideAsync()
     {
-        // A sealed cluster has no writes that a snapshot would have to save.
+        // A sealed cluster may hibernate without a snapshot, because it has no writes that a snapshot would have to
+        // save.
         if (plan.Target.IsSealed && !plan.Target.IsAsleep && plan.Spec.IsTrue(SpecField.Hibernated))
             await standby.AnnotateAsync(Names.HibernateWithoutSnapshot, "true");
         await standby.PatchAsync(plan.Patch);
@@ -192,8 +197,9 @@ internal sealed class StandbyCommand(ClusterChange source, ClusterChange standby
         Screen.Command(SiteHints.Command("switchover", plan.Source, ready));
     }
 
-    /// <summary>The source's folder also has the archive of an earlier cluster that was never marked as replaced.
-    /// </summary>
+    /// <summary>Tells the standby which timeline to follow. That is needed if the source's folder also has the archive
+    /// of an earlier cluster, without a notice that this cluster was replaced. Returns false, and changes nothing, if
+    /// the source reports no timeline or the standby already has data.</summary>
     private async Task<bool> TryNameTimelineAsync()
     {
         long? timeline = (await source.ReadAsync()).Status.Number(StatusField.ArchiveTimeline);

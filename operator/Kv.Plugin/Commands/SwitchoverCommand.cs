@@ -10,12 +10,14 @@ using static Kv.Plugin.Sites.Switchovers;
 
 namespace Kv.Plugin.Commands;
 
-/// <summary>Moves a cluster to its standby. The two operators decide which site may write. This command carries two
-/// values from the standby's KvRestore to the source, calls off a switchover that takes too long, and hibernates a
-/// replaced source that does not stop by itself. It can be interrupted and run again at any point.</summary>
+/// <summary>Moves a cluster to its standby. The two operators decide which site may write, but never talk to each
+/// other. So this command copies the request for a seal, and if necessary the key that lifts the seal, from the
+/// standby's KvRestore to the source. It also calls off a switchover that takes too long, and hibernates a replaced
+/// source that does not stop by itself. The command can be interrupted and run again at any point.</summary>
 internal sealed class SwitchoverCommand(ClusterChange source, ClusterChange standby)
 {
-    /// <summary>Enough for the Job that sets the mark, and for the source's archiver to see it.</summary>
+    /// <summary>How long to wait for the source to stop by itself. In this time, a Job must write the notice into the
+    /// source's archive, and the source's archiver must find the notice.</summary>
     private static readonly TimeSpan SelfStopMax = TimeSpan.FromSeconds(45);
 
     private static readonly Option<bool> CallOff =
@@ -69,8 +71,9 @@ internal sealed class SwitchoverCommand(ClusterChange source, ClusterChange stan
         return callsOff ? throw new PluginException("it was too late to call the switchover off") : 0;
     }
 
-    /// <summary>Finds the KvRestore of an interrupted run: the one whose seal the source has, or a confirmed one.
-    /// </summary>
+    /// <summary>Finds the KvRestore of an interrupted run, and returns null if there is none. If the source is sealed,
+    /// the result is the KvRestore that asked for the seal. Otherwise it is a confirmed KvRestore that still waits for
+    /// a seal.</summary>
     private async Task<JsonNode?> FindAsync(ClusterView from)
     {
         JsonNode[] all = await ListAsync(standby);
@@ -89,7 +92,8 @@ internal sealed class SwitchoverCommand(ClusterChange source, ClusterChange stan
         return $"{ClusterView.Restores}/{(await RestoreInPlace.BeginAsync(standby, Origin(), null)).Name()}";
     }
 
-    /// <returns>Why the switchover should be called off; null once the standby has decided.</returns>
+    /// <summary>Seals the source, and waits for the standby to decide on its promotion. Returns null once the standby
+    /// has decided. Otherwise returns the reason for calling the switchover off.</summary>
     private async Task<string?> TrySwitchAsync(string entity, TimeSpan limit)
     {
         try
@@ -119,7 +123,7 @@ internal sealed class SwitchoverCommand(ClusterChange source, ClusterChange stan
         ClusterView to = await standby.ReadAsync();
         standby.Screen.Line(MoveNotice(to), Tone.Strong);
 
-        // A sealed cluster still answers reads, and would keep its watchers waiting.
+        // The source must stop, because a sealed cluster still answers reads, and would keep its watchers waiting.
         bool mayStopItself = !IsEarlierRelease(from) && !IsEarlierRelease(to);
         if (mayStopItself && await source.HappensWithinAsync(SelfStopMax, IsStopping))
         {

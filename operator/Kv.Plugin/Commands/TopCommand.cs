@@ -9,8 +9,8 @@ using Kvoperator;
 
 namespace Kv.Plugin.Commands;
 
-/// <summary>Shows what fills the store, as a member has counted it. etcd and earlier releases do not count, so their
-/// values are read instead.</summary>
+/// <summary>Shows which key prefixes fill the store, from the counts that a member keeps. etcd and earlier releases
+/// keep no such counts, so with those members the command reads all values instead.</summary>
 internal static class TopCommand
 {
     private const int RowsMax = 1000;

@@ -5,7 +5,8 @@ using static Kv.Plugin.Commands.Invocation;
 
 namespace Kv.Plugin.Commands;
 
-/// <summary>Runs <c>archive undo</c> in two Jobs: one lists the changes, and one writes them.</summary>
+/// <summary>Runs <c>archive undo</c> in two Jobs. The first Job lists the changes, and after the user's confirmation
+/// the second Job writes them.</summary>
 internal static class UndoCommand
 {
     private const int ExitConflicts = 3;

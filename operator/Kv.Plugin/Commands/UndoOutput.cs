@@ -5,8 +5,8 @@ using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Commands;
 
-/// <summary>The log of a Job that ran <c>archive undo</c>. It consists of lines of JSON. Images of earlier releases
-/// print text, which is converted to the same lines.</summary>
+/// <summary>Parses the log of a Job that ran <c>archive undo</c>. The log consists of lines of JSON. Images of earlier
+/// releases print text instead, which is first converted to the same JSON.</summary>
 internal sealed class UndoOutput
 {
     /// <summary>The environment variable that makes <c>archive undo</c> print JSON lines if it is set to
@@ -32,19 +32,19 @@ internal sealed class UndoOutput
     /// <summary>The moment in the archive to which the keys are reverted.</summary>
     public JsonNode? Point { get; }
 
-    /// <summary>Each key is escaped as in a Go string.</summary>
+    /// <summary>The keys that the undo affects, with the action for each. A key is escaped as in a Go string.</summary>
     public IReadOnlyList<(string Action, string Key)> Keys { get; }
 
     /// <summary>The last three lines that are not results, such as an error message.</summary>
     public string OtherText { get; }
 
-    /// <summary>False if the command failed.</summary>
+    /// <summary>Whether the log has the closing summary. The summary is missing if the command failed.</summary>
     public bool IsComplete => _summary is not null;
 
-    /// <summary>The revision of the cluster that a listing describes.</summary>
+    /// <summary>The cluster's revision with which the archive was compared when the changes were listed.</summary>
     public long? ComparedRevision => _summary.Number("comparedRevision");
 
-    /// <summary>The number of keys for each action, in words.</summary>
+    /// <summary>The number of keys for each action, as text such as "2 create, 1 delete".</summary>
     public string Counts => string.Join(", ", (_summary.At("counts") as JsonObject ?? [])
         .Select(each => $"{each.Value} {each.Key}").DefaultIfEmpty("no key differs"));
 

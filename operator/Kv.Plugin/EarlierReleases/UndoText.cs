@@ -10,8 +10,9 @@ internal static partial class UndoText
 {
     private const string Point = "# back to ";
 
-    /// <param name="tryParse">Reads the JSON within a line.</param>
-    /// <returns>Null if the line is not a result.</returns>
+    /// <summary>Converts one line of the text output to JSON.</summary>
+    /// <param name="tryParse">Parses the JSON that is embedded in a line.</param>
+    /// <returns>Null if the line is not part of the result, for example an error message.</returns>
     public static JsonObject? ToJson(string line, Func<string, JsonNode?> tryParse)
     {
         if (line.StartsWith(Point, StringComparison.Ordinal))

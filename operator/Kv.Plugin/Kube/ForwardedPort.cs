@@ -3,7 +3,8 @@ using System.Text.RegularExpressions;
 
 namespace Kv.Plugin.Kube;
 
-/// <summary>A local port that leads to a pod's port until it is disposed.</summary>
+/// <summary>A local port that <c>kubectl port-forward</c> connects to a pod's port, until this object is
+/// disposed.</summary>
 internal sealed partial class ForwardedPort : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
@@ -17,7 +18,8 @@ internal sealed partial class ForwardedPort : IDisposable
         _process = process;
         AppDomain.CurrentDomain.ProcessExit += OnExit;
 
-        // kubectl prints a line for each connection, and would block if they were not read.
+        // kubectl's output is read for as long as kubectl runs, because kubectl prints a line for each connection and
+        // would block on a full pipe.
         process.OutputDataReceived += (_, line) =>
         {
             if (Listening().Match(line.Data ?? "") is { Success: true } found)
@@ -33,7 +35,7 @@ internal sealed partial class ForwardedPort : IDisposable
         process.BeginErrorReadLine();
     }
 
-    /// <summary>The host and the port.</summary>
+    /// <summary>The local end of the connection, as host:port.</summary>
     public string Address { get; private set; } = "";
 
     public static async Task<ForwardedPort> OpenAsync(Kubectl kubectl, string pod, int port)

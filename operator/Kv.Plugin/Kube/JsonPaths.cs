@@ -4,7 +4,8 @@ using System.Text.Json.Nodes;
 
 namespace Kv.Plugin.Kube;
 
-/// <summary>Reads fields by dotted paths. A missing field is empty, so objects of any release can be read.</summary>
+/// <summary>Reads and writes JSON fields by dotted paths, such as "status.phase". A missing field reads as null or as
+/// empty, so that objects of any release can be read.</summary>
 internal static class JsonPaths
 {
     public static JsonNode? At(this JsonNode? node, string path) =>
@@ -26,7 +27,7 @@ internal static class JsonPaths
 
     public static string Name(this JsonNode? node) => node.Text("metadata.name");
 
-    /// <summary>Puts a value at a path, as a merge patch needs it.</summary>
+    /// <summary>Builds nested objects that have the value at the given path, as a merge patch needs them.</summary>
     public static JsonObject Nest(string path, JsonNode? value) => (JsonObject)path.Split('.').Reverse()
         .Aggregate(value, (inner, key) => new JsonObject { [key] = inner })!;
 
@@ -40,14 +41,15 @@ internal static class JsonPaths
         parent[keys[^1]] = value;
     }
 
-    /// <summary>Removes a field, if it exists.</summary>
+    /// <summary>Removes the field at a path, if that field exists.</summary>
     public static void RemoveAt(this JsonNode? node, string path)
     {
         int dot = path.LastIndexOf('.');
         (node.At(path[..Math.Max(dot, 0)]) as JsonObject)?.Remove(path[(dot + 1)..]);
     }
 
-    /// <summary>The merge patch that turns one object into another.</summary>
+    /// <summary>Builds the JSON merge patch that turns <paramref name="before"/> into
+    /// <paramref name="after"/>.</summary>
     public static JsonObject PatchBetween(JsonObject before, JsonObject after)
     {
         var patch = new JsonObject();

@@ -5,14 +5,15 @@ using System.Text.Json.Nodes;
 
 namespace Kv.Plugin.Kube;
 
-/// <summary>Calls the API server through kubectl, so that every kind of login and proxy works as the user knows it.
-/// </summary>
+/// <summary>Calls the API server by running kubectl, so that every kind of login and proxy works as it does for the
+/// user's own kubectl commands.</summary>
 /// <param name="Flags">The global kubectl flags that select the kubeconfig, the context and the user.</param>
-/// <param name="Namespace">Null to use the context's namespace.</param>
+/// <param name="Namespace">The namespace of the calls. If it is null, they use the context's namespace.</param>
 internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationToken Interrupted)
 {
-    /// <summary>Flux removes the fields of every manager whose name begins with kubectl, even if Git never sets them.
-    /// </summary>
+    /// <summary>The flag that gives our writes their own field manager. kubectl's default is not safe, because Flux
+    /// removes the fields of every manager whose name begins with "kubectl", even if Git never sets those
+    /// fields.</summary>
     public const string ManagerFlag = "--field-manager=kv-admin";
 
     private static readonly TimeSpan CallTimeout = TimeSpan.FromMinutes(2);
@@ -21,7 +22,8 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
 
     private static int _callCount;
 
-    /// <summary>Null for the kubeconfig's current context.</summary>
+    /// <summary>The kubeconfig context that the flags select. It is null if the calls use the current
+    /// context.</summary>
     public string? Context =>
         Flags.LastOrDefault(each => each.StartsWith("--context=", StringComparison.Ordinal))?.Split('=', 2)[1];
 
@@ -29,7 +31,8 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
     public string Place =>
         (Context is null ? "" : $" --context={Context}") + (Namespace is null ? "" : $" -n {Namespace}");
 
-    /// <summary>The flags as a shell needs them. If one is repeated, the last counts, as in kubectl.</summary>
+    /// <summary>The global flags, quoted for a shell. Of a repeated flag only the last is kept, because kubectl also
+    /// uses only the last.</summary>
     public IEnumerable<string> QuotedFlags =>
         Flags.GroupBy(flag => flag.Split('=')[0]).Select(repeated => Quote(repeated.Last()));
 
@@ -59,7 +62,8 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
     public async Task<JsonNode> GetAsync(params string[] arguments) =>
         JsonNode.Parse(await RunAsync(["get", "--output=json", .. arguments]))!;
 
-    /// <summary>Returns null if the object is missing or may not be read.</summary>
+    /// <summary>Gets an object or a list. Returns null after any failure, for example if the object is missing or the
+    /// user may not read it.</summary>
     public async Task<JsonNode?> FindAsync(params string[] arguments)
     {
         try
@@ -86,7 +90,8 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
     public Task PatchAsync(string entity, JsonObject patch) =>
         RunAsync("patch", entity, "--type=merge", $"--patch={patch.ToJsonString()}", ManagerFlag);
 
-    /// <summary>The namespace that the calls use, which may be that of the context.</summary>
+    /// <summary>Returns the namespace that the calls use. If the user gave none, that is the context's
+    /// namespace.</summary>
     public async Task<string> ResolveNamespaceAsync()
     {
         string name = Namespace ?? await RunAsync("config", "view", "--minify", "--output=jsonpath={..namespace}");
@@ -98,7 +103,8 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
             ? word
             : $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 
-    // The first call runs alone, because each of several calls would ask the user to log in.
+    // The first kubectl call of the process runs alone, because each of several concurrent calls would ask the user to
+    // log in.
     private async Task<string> SendAsync(JsonNode? input, string[] arguments)
     {
         if (Interlocked.Increment(ref _callCount) > 1)
@@ -151,7 +157,7 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
         }
     }
 
-    // kubectl logs each retry before it prints the error.
+    // Removes the log lines that kubectl prints for each retry before its final error message.
     private static string WithoutRetries(string error) => string.Join('\n', error.Trim().Split('\n')
         .Where(line => line is not ['E', >= '0' and <= '9', ..]).DefaultIfEmpty(error.Trim()));
 }

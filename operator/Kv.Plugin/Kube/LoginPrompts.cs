@@ -14,7 +14,8 @@ internal sealed partial class LoginPrompts(Action<string> show)
     private readonly StringBuilder _pending = new();
     private readonly StringBuilder _kept = new();
 
-    /// <returns>The text that was not shown.</returns>
+    /// <summary>Reads kubectl's standard error to its end, and returns the text that was not shown as a
+    /// prompt.</summary>
     public async Task<string> ReadAsync(TextReader error, CancellationToken cancellationToken)
     {
         char[] buffer = new char[4096];

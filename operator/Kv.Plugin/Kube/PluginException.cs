@@ -1,4 +1,4 @@
 namespace Kv.Plugin.Kube;
 
-/// <summary>Ends a command with a message for the user.</summary>
+/// <summary>Ends a command with an error. The exception's message is printed for the user.</summary>
 internal sealed class PluginException(string message) : Exception(message);

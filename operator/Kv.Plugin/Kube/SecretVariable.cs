@@ -2,7 +2,8 @@ using System.Text.Json.Nodes;
 
 namespace Kv.Plugin.Kube;
 
-/// <summary>A container's environment variable that has a key of a Secret, if that exists.</summary>
+/// <summary>Builds a container's environment variable whose value comes from a Secret. The reference is optional, so
+/// the container also starts if the Secret or its key is missing.</summary>
 internal static class SecretVariable
 {
     public static JsonNode Of(string name, string secret, string key)

@@ -8,8 +8,9 @@ using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Reports;
 
-/// <summary>Removes what may hold a key, a value or a secret from objects and logs.</summary>
-/// <param name="image">The members' image. The arguments of containers with another image are removed.</param>
+/// <summary>Removes from objects and logs everything that may contain a stored key, a stored value or a
+/// secret.</summary>
+/// <param name="image">The members' image. The arguments of containers with any other image are removed.</param>
 internal sealed partial class Redaction(string image)
 {
     private const string Removed = "(removed)";
@@ -23,12 +24,14 @@ internal sealed partial class Redaction(string image)
 
     public string OfObjects(JsonNode objects) => Clean(objects, "")!.ToJsonString(Indented);
 
-    /// <summary>Leaves out the series whose labels are parts of keys, users or client addresses.</summary>
+    /// <summary>Removes from a page of metrics the series whose labels contain parts of keys, user names or client
+    /// addresses.</summary>
     public static string OfMetrics(string page) => string.Join('\n', page.Split('\n').Where(line =>
         !line.StartsWith("kv_node_prefix_", StringComparison.Ordinal)
         && !line.StartsWith("kv_node_caller_", StringComparison.Ordinal)));
 
-    /// <summary>A member's log keeps only its numbers and the texts of known fields.</summary>
+    /// <summary>Redacts a member's log. Each JSON line keeps its numbers and booleans, and the texts of the fields that
+    /// are known to be harmless.</summary>
     public static string OfLog(string log) => string.Join('\n', log.Split('\n').Select(OfLogLine));
 
     public static string OfText(string text)
@@ -101,14 +104,15 @@ internal sealed partial class Redaction(string image)
     [GeneratedRegex(@"(before-deletion-of=|--prefix=|--match=|--[-\w]*(?:password|token|secret)=).*")]
     private static partial Regex KeyArgument();
 
-    /// <summary>The login and the query of a URL.</summary>
+    /// <summary>Matches the login and the query within a URL, because both can contain credentials.</summary>
     [GeneratedRegex(@"(?<=://)[^/\s@]+(?=@)|(?<=://[^\s?]+\?)\S+")]
     private static partial Regex UrlSecrets();
 
     [GeneratedRegex(@"\b(key|prefix|delet)", RegexOptions.IgnoreCase)]
     private static partial Regex NamesKey();
 
-    /// <summary>From the first quotation mark to the last, because a key may contain one.</summary>
+    /// <summary>Matches from the first quotation mark to the last, because a quoted key may itself contain a quotation
+    /// mark.</summary>
     [GeneratedRegex("\".*\"|(?<!\\w)'.*'", RegexOptions.Singleline)]
     private static partial Regex Quoted();
 

@@ -8,8 +8,8 @@ using Kv.Plugin.Screens;
 
 namespace Kv.Plugin.Reports;
 
-/// <summary>Collects what is needed to understand a fault. It reads no Secret, and never calls the client port.
-/// </summary>
+/// <summary>Collects the objects, logs and metrics for a bug report into a zip file. The report reads no Secret, and
+/// never calls a member's client port.</summary>
 internal sealed class Report(Kubectl kubectl, ClusterView cluster, ZipArchive archive, Screen screen)
 {
     private const string LogLines = "--tail=20000";
@@ -21,7 +21,7 @@ internal sealed class Report(Kubectl kubectl, ClusterView cluster, ZipArchive ar
     private readonly Redaction _redaction = new(cluster.Status.Text(StatusField.Image));
     private readonly List<string> _missing = [];
 
-    /// <returns>What could not be read, and why.</returns>
+    /// <summary>Writes the report. Returns a line for each part that could not be read, with the cause.</summary>
     public async Task<IReadOnlyList<string>> WriteAsync()
     {
         await AddAsync("kvcluster.json", () => Task.FromResult(_redaction.OfObjects(cluster.Json)));
@@ -37,7 +37,7 @@ internal sealed class Report(Kubectl kubectl, ClusterView cluster, ZipArchive ar
         foreach (string kind in Kinds)
             known.AddRange(await AddListAsync(kind, _ => true, kind, $"-l{Names.Cluster}={cluster.Name}"));
 
-        // A KvUser's events may name the prefixes that it grants.
+        // The events of KvUsers are left out, because they may name the key prefixes that a user may access.
         HashSet<string> names = [.. known.Select(each => each.Name())];
         await AddListAsync(
             "events",
@@ -83,7 +83,7 @@ internal sealed class Report(Kubectl kubectl, ClusterView cluster, ZipArchive ar
             Redaction.OfLog(await kubectl.RunAsync("logs", name, $"--container={main}", which, LogLines, LogBytes));
     }
 
-    // Only the lines about this cluster, because others may belong to other teams.
+    // Keeps only the operator's log lines about this cluster, because other clusters may belong to other teams.
     private async Task<string> ReadOperatorLogAsync()
     {
         JsonNode[] pods = (await kubectl.GetAsync("pods", "--all-namespaces", $"-l{Names.AppName}=kv-operator"))

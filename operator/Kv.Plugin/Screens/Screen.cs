@@ -3,7 +3,8 @@ using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Screens;
 
-/// <summary>ANSI codes. These colors are legible on light and dark backgrounds, and are never the only cue.</summary>
+/// <summary>The styles of text, with their ANSI codes as values. These colors are legible on light and dark
+/// backgrounds, and the output never relies on color alone.</summary>
 internal enum Tone
 {
     Plain = 0,
@@ -13,7 +14,8 @@ internal enum Tone
     Warning = 35,
 }
 
-/// <summary>Writes text that fits the terminal. Text from the cluster cannot send control codes to it.</summary>
+/// <summary>Writes text that fits the terminal's width. Control characters are replaced, so that text from the cluster
+/// cannot control the terminal.</summary>
 internal sealed class Screen(TextWriter output, TextReader input, int width, bool hasColor)
 {
     private const int LabelWidth = 12;
@@ -25,7 +27,7 @@ internal sealed class Screen(TextWriter output, TextReader input, int width, boo
         int width = int.TryParse(Environment.GetEnvironmentVariable("COLUMNS"), out int columns) ? columns
             : isTerminal && Console.WindowWidth > 0 ? Console.WindowWidth : int.MaxValue;
 
-        // On Windows, only Windows Terminal understands the codes without being asked to.
+        // On Windows, only Windows Terminal, which sets WT_SESSION, understands color codes without further setup.
         bool hasColor = isTerminal && Environment.GetEnvironmentVariable("NO_COLOR") is null or "" &&
             Environment.GetEnvironmentVariable("TERM") != "dumb" &&
             (!OperatingSystem.IsWindows() || Environment.GetEnvironmentVariable("WT_SESSION") is not null);
@@ -38,7 +40,8 @@ internal sealed class Screen(TextWriter output, TextReader input, int width, boo
             output.WriteLine(new string(' ', indent) + Paint(line, tone));
     }
 
-    /// <summary>Writes a command so that a shell can run it. Long ones continue after a backslash.</summary>
+    /// <summary>Writes a command in a form that can be pasted into a shell. A long command continues on the next line
+    /// after a backslash.</summary>
     public void Command(string command)
     {
         const string Indent = "   ";
@@ -46,7 +49,8 @@ internal sealed class Screen(TextWriter output, TextReader input, int width, boo
         string line = Indent;
         foreach (string word in Clean(command).Split(' '))
         {
-            // Within quotes, a backslash would not continue the line.
+            // The line is not broken once it has a quotation mark, because a backslash within quotes would not continue
+            // the line.
             bool mayBreak = line != Indent && !line.Contains('\'');
             if (mayBreak && line.Length + 1 + word.Length + GoesOn.Length > width)
             {
@@ -60,7 +64,7 @@ internal sealed class Screen(TextWriter output, TextReader input, int width, boo
         output.WriteLine(line);
     }
 
-    /// <summary>Writes text that is meant for a file or another program.</summary>
+    /// <summary>Writes text unchanged, because it is meant for a file or another program.</summary>
     public void Raw(string text) => output.WriteLine(text);
 
     public void Fact(string label, string text)
@@ -69,7 +73,8 @@ internal sealed class Screen(TextWriter output, TextReader input, int width, boo
             output.WriteLine((index == 0 ? label : "").PadRight(LabelWidth) + line);
     }
 
-    /// <summary>Leaves out columns from the right if the terminal is too narrow.</summary>
+    /// <summary>Writes a table. If the terminal is too narrow, columns are left out from the right, unless
+    /// <paramref name="keepsAllColumns"/> is set.</summary>
     public void Table(string[] heads, IEnumerable<(string[] Cells, Tone Tone)> rows, bool keepsAllColumns = false)
     {
         (string[] Cells, Tone Tone)[] all =
@@ -85,7 +90,8 @@ internal sealed class Screen(TextWriter output, TextReader input, int width, boo
         }
     }
 
-    /// <summary>Throws unless the user types the name.</summary>
+    /// <summary>Asks the user to confirm by typing the cluster's name, and throws if the user types anything
+    /// else.</summary>
     public async Task ConfirmAsync(string name, CancellationToken cancellationToken)
     {
         await output.WriteAsync($"To go on, type the cluster's name ({name}): ");
@@ -129,7 +135,7 @@ internal sealed class Screen(TextWriter output, TextReader input, int width, boo
         string rest = Clean(text);
         while (rest.Length > width)
         {
-            // A long word stays whole, so that it can be copied.
+            // A word that is longer than the line stays whole, so that the user can copy it.
             int end = rest.LastIndexOf(' ', width) is > 0 and var space ? space : rest.IndexOf(' ', width);
             if (end < 0)
                 break;

@@ -16,10 +16,11 @@ internal sealed partial class YamlOutput(Screen screen)
             screen.Raw($"# {line}".TrimEnd());
     }
 
-    /// <summary>A command or a list item, which stays on one line.</summary>
+    /// <summary>Writes a command or a list item as a comment that is never wrapped.</summary>
     public void Verbatim(string text) => screen.Raw($"#   {Screen.Clean(text)}");
 
-    /// <summary>Part of a manifest. It is a comment, because applying it alone would remove all other fields.</summary>
+    /// <summary>Writes part of a manifest as a comment, because applying that part alone would remove all other
+    /// fields.</summary>
     public void Fragment(JsonNode fields)
     {
         foreach (string line in LinesOf(fields))
@@ -53,7 +54,8 @@ internal sealed partial class YamlOutput(Screen screen)
         _ => each.ToString(),
     };
 
-    /// <summary>Text that YAML cannot take for a number, a time, a boolean or null.</summary>
+    /// <summary>Matches text that needs no quotes, because YAML cannot mistake it for a number, a time, a boolean or
+    /// null.</summary>
     [GeneratedRegex(@"\A(?!(?i:y|n|yes|no|on|off|true|false|null)\z)[A-Za-z/][-A-Za-z0-9_./]*\z")]
     private static partial Regex PlainText();
 }

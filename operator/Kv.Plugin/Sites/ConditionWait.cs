@@ -7,23 +7,27 @@ using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Sites;
 
-/// <summary>Waits for conditions of a cluster, and stops once waiting is unlikely to help.</summary>
+/// <summary>Waits for a cluster's conditions to become true, and gives up once further waiting is unlikely to
+/// help.</summary>
 internal static class ConditionWait
 {
     private const string NoStatus = nameof(ProblemAdvice.NoStatus);
 
-    /// <returns>Null once the archive is ready. Otherwise, the condition that says why it is not.</returns>
+    /// <summary>Waits for the source's archive. Returns null once the archive is ready, and otherwise the condition
+    /// that says why the archive is not ready.</summary>
     public static Task<JsonNode?> ForArchiveAsync(ClusterChange source) =>
         RunAsync(source, cluster => FirstUnmet(cluster, ConditionTypes.ArchiveReady));
 
-    /// <returns>Null once the standby follows and can be promoted. Otherwise, the condition that says why not.
-    /// </returns>
+    /// <summary>Waits for a standby. Returns null once the standby follows its source and can be promoted, and
+    /// otherwise the condition that says why not.</summary>
     public static async Task<JsonNode?> ForStandbyAsync(ClusterChange standby)
     {
         if (await RunAsync(standby, FindProblem) is { } unmet)
             return unmet;
 
-        // The trial of the mark only adds a warning, so the condition is true before that trial has ended.
+        // A Job tests whether the standby could write a notice into its source's archive. A failure only adds a
+        // warning, so Promotable is true before the Job has ended. Wait for the Job, so that the user sees that
+        // warning.
         await standby.HappensWithinAsync(TimeSpan.FromMinutes(1), each =>
             !each.Condition(ConditionTypes.Promotable).Text("message")
                 .Contains("A Job tries", StringComparison.Ordinal));
@@ -58,10 +62,10 @@ internal static class ConditionWait
 
     private static TimeSpan PatienceFor(string reason) => reason switch
     {
-        // These take as long as the data needs.
+        // These states last as long as it takes to copy the data, so the wait has no limit of its own.
         Reasons.Starting or Reasons.CatchingUp or Reasons.Behind => TimeSpan.MaxValue,
 
-        // A pod may wait for its image, or for a new node.
+        // In these states, a pod may be waiting for its image or for a new node.
         Reasons.PodNotRunning or Reasons.MemberUntried or Reasons.ArchiveUntried or Reasons.NoData or NoStatus =>
             TimeSpan.FromMinutes(5),
         _ => TimeSpan.FromMinutes(1),

@@ -7,13 +7,13 @@ internal enum CopyState
     /// <summary>Only the source's site has the object.</summary>
     ToCreate,
 
-    /// <summary>The standby's site has it already.</summary>
+    /// <summary>The standby's site already has the object.</summary>
     Exists,
 
-    /// <summary>The standby's site has it with other contents, and keeps those.</summary>
+    /// <summary>The standby's site has the object with other contents, which are kept.</summary>
     Differs,
 
-    /// <summary>Neither site has it.</summary>
+    /// <summary>Neither site has the object.</summary>
     Missing,
 }
 
@@ -21,7 +21,8 @@ internal enum CopyState
 /// <param name="Purpose">What the object is for, as the plan shows it.</param>
 internal sealed record ObjectCopy(string Kind, string Name, CopyState State, string Purpose)
 {
-    /// <summary>Null if the source's site lacks the object. For a Secret, it must never be printed.</summary>
+    /// <summary>The manifest that creates the copy. It is null if the source's site lacks the object. The manifest of a
+    /// Secret must never be printed.</summary>
     public JsonObject? Manifest { get; init; }
 
     /// <summary>Whether the standby cannot work at all without the object.</summary>

@@ -8,8 +8,8 @@ using static Kv.Plugin.Sites.SpecReferences;
 namespace Kv.Plugin.Sites;
 
 /// <summary>Lists the Secrets and ConfigMaps that a standby needs from its source's site.</summary>
-/// <param name="spec">The standby's spec. Its spec.standby gets the names of the Secrets for the source's archive.
-/// </param>
+/// <param name="spec">The standby's spec. This class writes the names of the Secrets for the source's archive into its
+/// spec.standby.</param>
 internal sealed class SecretCopies(SiteReader sites, ClusterView source, string name, JsonObject spec)
 {
     private const string Credentials = "reads the source's archive";
@@ -17,8 +17,12 @@ internal sealed class SecretCopies(SiteReader sites, ClusterView source, string 
 
     private readonly List<ObjectCopy> _copies = [];
 
-    /// <param name="mayRename">False if spec.standby is in use already, and must stay as it is.</param>
-    /// <param name="credentials">The Secret for the source's archive, if the user has named one.</param>
+    /// <summary>Compares the objects of both sites, and returns an entry for each object that the standby
+    /// needs.</summary>
+    /// <param name="mayRename">Whether a copy may get another name than the spec has. This is false for an existing
+    /// standby, whose spec.standby must stay as it is.</param>
+    /// <param name="credentials">The Secret with which the standby reads the source's archive. It is null if the user
+    /// has named none.</param>
     public async Task<IReadOnlyList<ObjectCopy>> ListAsync(bool mayRename, string? credentials)
     {
         await AddCredentialsAsync(mayRename, credentials);
@@ -42,7 +46,7 @@ internal sealed class SecretCopies(SiteReader sites, ClusterView source, string 
         return _copies;
     }
 
-    // Each site is expected to have its own.
+    // The Secret for a site's own bucket is expected to differ between the sites, so a difference is not reported.
     private static ObjectCopy AsOwnCredentials(ObjectCopy copy) => copy with
     {
         State = copy.State == CopyState.Differs ? CopyState.Exists : copy.State,
@@ -59,7 +63,8 @@ internal sealed class SecretCopies(SiteReader sites, ClusterView source, string 
         if (store.Text(StoreField.CredentialsSecret) is not { Length: > 0 } wanted)
             return;
 
-        // A Secret that a person has chosen for this site is never filled with the source's own credentials.
+        // The source's credentials are copied only under their original name or under the spare name. A Secret that a
+        // person has chosen for this site is never filled with them.
         string spare = $"{name}-source-credentials";
         ObjectCopy copy = given is null && original != "" && (wanted == original || wanted == spare)
             ? await CompareAsync(original, wanted, mayRename ? spare : wanted, Credentials)
@@ -75,7 +80,8 @@ internal sealed class SecretCopies(SiteReader sites, ClusterView source, string 
         ObjectCopy copy = await CompareAsync(
             source.IdentitySecret, wanted, mayRename ? $"{name}-source-identity" : wanted, Identity);
 
-        // A key that exists is always copied, because older files may be encrypted even if new ones are not.
+        // If the source has a private key, the key is always copied, because older files may be encrypted even if new
+        // files are not.
         bool isEncrypted = source.ArchiveDestination.At(DestinationField.Encryption) is not null;
         if (copy.State == CopyState.Missing && !isEncrypted)
             return;
@@ -84,7 +90,8 @@ internal sealed class SecretCopies(SiteReader sites, ClusterView source, string 
         _copies.Add(copy with { IsRequired = isEncrypted });
     }
 
-    /// <summary>Two sites often use one name for different Secrets. The copy then gets the spare name.</summary>
+    /// <summary>Compares the source's Secret with the standby's Secret of the wanted name. Two sites often use one name
+    /// for different Secrets, and in that case the copy gets the spare name instead.</summary>
     private async Task<ObjectCopy> CompareAsync(string original, string wanted, string spare, string purpose)
     {
         ObjectCopy copy = await sites.CompareAsync(Secret, original, wanted, purpose);
@@ -93,7 +100,8 @@ internal sealed class SecretCopies(SiteReader sites, ClusterView source, string 
             : copy;
     }
 
-    // The operator adopts a CA that has its cluster's labels, the annotations of another KvCluster, and no owner.
+    // Copies the CA that the operator has generated for the source. The standby's operator adopts a CA Secret that has
+    // the standby's labels, the annotations of another KvCluster, and no owner.
     private async Task AddAuthorityAsync()
     {
         if (spec.Text(SpecField.TlsClientIssuer) != nameof(CertificateIssuer.Operator) &&

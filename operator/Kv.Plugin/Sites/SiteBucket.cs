@@ -4,8 +4,9 @@ using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Sites;
 
-/// <summary>The bucket for a new site's own archive and snapshots, as changes to the source's destinations.</summary>
-/// <param name="changes">Values by the name of their field in a store. An empty value removes the field.</param>
+/// <summary>The bucket for a new site's own archive and snapshots, expressed as changes to the source's
+/// destinations.</summary>
+/// <param name="changes">The new values, by the name of the bucket's field. An empty value removes the field.</param>
 internal sealed class SiteBucket(IReadOnlyDictionary<string, string> changes)
 {
     private static readonly string[] Kinds =
@@ -25,7 +26,7 @@ internal sealed class SiteBucket(IReadOnlyDictionary<string, string> changes)
     public static string KindOf(JsonNode? destination) =>
         Array.Find(Kinds, kind => destination.At(kind) is not null) ?? DestinationField.S3;
 
-    /// <summary>The part of a destination that names its bucket or claim.</summary>
+    /// <summary>Returns the part of a destination that names its bucket or PVC, such as the field s3.</summary>
     public static JsonObject? StoreOf(JsonNode? destination) => destination.At(KindOf(destination)) as JsonObject;
 
     public static string Describe(JsonNode? destination)
@@ -39,7 +40,8 @@ internal sealed class SiteBucket(IReadOnlyDictionary<string, string> changes)
         return $"the bucket {store.Text(StoreField.Bucket)}";
     }
 
-    /// <summary>Changes only the store, so the destination keeps its encryption and compression.</summary>
+    /// <summary>Makes a destination use the new site's bucket. The destination keeps its encryption and
+    /// compression.</summary>
     public void ApplyTo(JsonObject destination)
     {
         if (!IsGiven)

@@ -4,18 +4,19 @@ using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Sites;
 
-/// <summary>Compares a Secret or ConfigMap of the source's site with that of the standby's, and prepares its copy.
-/// </summary>
-/// <param name="To">Must name its namespace.</param>
+/// <summary>Compares a Secret or ConfigMap of the source's site with the same object at the standby's site, and
+/// prepares a copy.</summary>
+/// <param name="To">The kubectl for the standby's site. Its namespace must not be null.</param>
 internal sealed record SiteReader(Kubectl From, Kubectl To)
 {
     private static readonly string[] Contents = ["type", "data", "binaryData"];
 
-    /// <summary>Whether an object that may not be read counts as missing. Manifests need no access to Secrets.
-    /// </summary>
+    /// <summary>Whether an object that the user may not read counts as missing instead of causing an error. This is set
+    /// when the command only prints manifests, which needs no access to Secrets.</summary>
     public bool IsLenient { get; init; }
 
-    /// <summary>Both sites keep a KvUser's Secret in the namespace that the KvUser names, if it names one.</summary>
+    /// <summary>Returns a reader that uses the given namespace at both sites, as the Secret of a KvUser with its own
+    /// namespace requires. If the namespace is null, the result is this reader.</summary>
     public SiteReader In(string? @namespace) => @namespace is null
         ? this
         : this with { From = From with { Namespace = @namespace }, To = To with { Namespace = @namespace } };
@@ -25,8 +26,9 @@ internal sealed record SiteReader(Kubectl From, Kubectl To)
     public async Task<ObjectCopy> CompareAsync(string kind, string originalName, string name, string purpose) =>
         await CompareAsync(kind, await ReadOriginalAsync(kind, originalName), name, purpose);
 
-    /// <summary>The copy has no labels or annotations, because those tie an object to the tools of its site.</summary>
-    /// <param name="onlyKey">The one key of the data to compare and copy; null for all.</param>
+    /// <summary>Compares an original with the object of the given name at the standby's site, and builds the copy. The
+    /// copy has no labels or annotations, because those tie an object to the tools of its own site.</summary>
+    /// <param name="onlyKey">The only key of the data to compare and copy. If it is null, all data is used.</param>
     public async Task<ObjectCopy> CompareAsync(
         string kind, JsonNode? original, string name, string purpose, string? onlyKey = null)
     {
@@ -47,7 +49,8 @@ internal sealed record SiteReader(Kubectl From, Kubectl To)
         return new ObjectCopy(kind, name, state, purpose) { Manifest = manifest };
     }
 
-    /// <summary>The operator recognizes its Secrets by these annotations.</summary>
+    /// <summary>Copies a Secret's annotations that begin with kvoperator.io/, by which the operator recognizes its own
+    /// Secrets.</summary>
     public static JsonObject OwnAnnotationsOf(JsonNode secret) => new(
         (secret.At("metadata.annotations") as JsonObject ?? [])
             .Where(each => each.Key.StartsWith($"{Names.Group}/", StringComparison.Ordinal))

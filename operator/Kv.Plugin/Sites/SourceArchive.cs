@@ -6,20 +6,24 @@ using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Sites;
 
-/// <summary>The archive of an old source, and how a pod reaches it. It follows the operator's <c>StoreAccess</c> and
-/// <c>SnapshotStorage</c>, with which a test compares it.</summary>
+/// <summary>The archive of an old source, with the flags, variables and volumes that a pod needs to read it. This class
+/// repeats the logic of the operator's <c>StoreAccess</c> and <c>SnapshotStorage</c>, and a test compares their
+/// results.</summary>
 internal sealed record SourceArchive(JsonNode Destination, string Namespace, string Cluster, string IdentitySecret)
 {
     private const string MountPath = "/snapshots";
     private const string AzureIdentityLabel = "azure.workload.identity/use";
 
-    /// <summary>Those of the archiver's flags that do not depend on its store or its cluster.</summary>
+    /// <summary>The archiver's flags that are kept, because they depend on neither its bucket nor its
+    /// cluster.</summary>
     private static readonly string[] KeptFlags = ["--scratch", "--message-file"];
 
-    /// <summary>The beginnings of the variables that a store or a workload identity gives a pod.</summary>
+    /// <summary>The prefixes of the environment variables that give a pod access to a bucket, whether they come from a
+    /// Secret or from a workload identity.</summary>
     private static readonly string[] StorePrefixes = ["AWS_", "S3_", "GOOGLE_", "GCS_", "AZURE_"];
 
-    /// <summary>Null for the namespace's default.</summary>
+    /// <summary>The service account with which a pod reads the archive. If it is null, the pod uses the namespace's
+    /// default account.</summary>
     public string? ServiceAccount { get; private init; }
 
     public string Url => Kind switch
@@ -37,7 +41,7 @@ internal sealed record SourceArchive(JsonNode Destination, string Namespace, str
 
     private JsonNode? Store => SiteBucket.StoreOf(Destination);
 
-    /// <summary>The archive that a promoted cluster has followed.</summary>
+    /// <summary>Returns the archive that a promoted cluster followed while it was a standby.</summary>
     public static SourceArchive FollowedBy(ClusterView promoted)
     {
         JsonNode standby = promoted.Spec.At(SpecField.Standby)!;
@@ -57,7 +61,8 @@ internal sealed record SourceArchive(JsonNode Destination, string Namespace, str
             ServiceAccount = AccountOf(source, SpecField.ArchiveServiceAccountName),
         };
 
-    /// <summary>Turns an archiver's pod into one that names this archive, and no cluster.</summary>
+    /// <summary>Changes a copy of the archiver's pod so that it uses this archive, and connects to no
+    /// cluster.</summary>
     public void ApplyTo(JsonNode pod, JsonNode container)
     {
         IEnumerable<string> kept =
@@ -87,7 +92,8 @@ internal sealed record SourceArchive(JsonNode Destination, string Namespace, str
         return string.Concat(key.Select(each => "%#?\\$".Contains(each) ? Uri.HexEscape(each) : $"{each}"));
     }
 
-    // Kubernetes expands $(NAME) in arguments.
+    // Returns the flags that locate the bucket. Each $ is doubled, because Kubernetes expands $(NAME) in a container's
+    // arguments.
     private IEnumerable<string> Flags()
     {
         string[] fields = [StoreField.Account, StoreField.Endpoint, StoreField.Region];
@@ -125,7 +131,7 @@ internal sealed record SourceArchive(JsonNode Destination, string Namespace, str
         if (spec.Items("volumes").Any(each => claim != "" && each.Text("persistentVolumeClaim.claimName") == claim))
             return;
 
-        // The archiver's own claim is not needed, and so neither is its node.
+        // The pod does not need the archiver's own PVC, so it need not run on the archiver's node either.
         spec.RemoveAt("nodeName");
         List<JsonNode> mounts = [.. container.Items("volumeMounts").Where(each => each.Text("mountPath") != MountPath)];
         if (claim != "")

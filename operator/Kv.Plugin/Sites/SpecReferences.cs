@@ -5,8 +5,8 @@ using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Sites;
 
-/// <summary>Finds the objects that a spec names. It goes by the names of fields, so it also covers spec.pod, which has
-/// the format of Kubernetes.</summary>
+/// <summary>Finds the Secrets, ConfigMaps and other objects that a spec refers to. The search goes by the names of
+/// fields at any depth, so it also covers spec.pod, which has the format of a Kubernetes pod.</summary>
 internal static class SpecReferences
 {
     public const string Secret = nameof(Secret);
@@ -31,7 +31,7 @@ internal static class SpecReferences
     private static IEnumerable<(string Kind, string Name)> InField(JsonObject parent, string key, JsonNode? value) =>
         key switch
         {
-            // With another issuer, the Secret is written at each site.
+            // If the operator or cert-manager issues the certificates, each site writes its own Secret.
             _ when key == ClientTlsField.SecretName && IssuesItsOwnSecret(parent) => [],
             _ when SecretNameFields.Contains(key) => [(Secret, value.Text())],
             "secret" or "secretRef" or "secretKeyRef" or "nodePublishSecretRef" => [(Secret, value.Text("name"))],

@@ -11,15 +11,16 @@ internal enum TargetKind
     /// <summary>The second site has no KvCluster of that name.</summary>
     NewSite,
 
-    /// <summary>It has a standby, perhaps from an interrupted run.</summary>
+    /// <summary>The second site already has the standby, perhaps from an interrupted run.</summary>
     Standby,
 
-    /// <summary>It has a cluster with data, whose volumes are to be set aside.</summary>
+    /// <summary>The second site has a cluster with data, whose volumes must be set aside before it becomes a
+    /// standby.</summary>
     OldSource,
 }
 
-/// <summary>Decides whether one cluster may become the standby of another. Each refusal says what to do instead.
-/// </summary>
+/// <summary>Decides whether one cluster may become the standby of another. Each refusal tells the user what to do
+/// instead.</summary>
 internal static class StandbyChecks
 {
     public static void RequireSource(ClusterView source)
@@ -35,6 +36,8 @@ internal static class StandbyChecks
             throw new PluginException($"{source.Arguments} has no archive for a standby to follow. Set spec.archive");
     }
 
+    /// <summary>Finds out what the existing KvCluster at the second site is, and throws if it cannot become a
+    /// standby.</summary>
     /// <param name="restores">The KvRestores in the source's namespace.</param>
     public static TargetKind Classify(ClusterView source, ClusterView target, JsonNode[] restores)
     {

@@ -5,9 +5,11 @@ using Kv.Plugin.Screens;
 
 namespace Kv.Plugin.Sites;
 
-/// <summary>Prints the plan of a standby as manifests for Git. Secrets appear only by their names.</summary>
+/// <summary>Prints the plan for a standby as manifests that the user can commit to Git. Secrets are only named, and
+/// never printed.</summary>
 internal sealed class StandbyManifests(YamlOutput output, StandbyPlan plan)
 {
+    /// <summary>Prints the plan's summary, its warnings and its manifests.</summary>
     /// <param name="command">The user's command, without --print.</param>
     public void Print(string command)
     {
@@ -36,7 +38,8 @@ internal sealed class StandbyManifests(YamlOutput output, StandbyPlan plan)
             output.Manifest(manifest);
     }
 
-    // A user that the site has already may be in Git under another name.
+    // Only objects that the standby's site lacks are printed, because a KvUser that exists there may already be in Git
+    // under another name.
     private static bool IsPrinted(ObjectCopy copy) => !copy.IsSecret && copy.State == CopyState.ToCreate;
 
     private void PrintSecrets(string command)

@@ -6,17 +6,19 @@ using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Sites;
 
-/// <summary>What the user has chosen for a standby.</summary>
-/// <param name="Credentials">The standby's Secret for the source's archive; null to copy the source's.</param>
+/// <summary>The settings that the user has chosen for a standby.</summary>
+/// <param name="Credentials">The Secret with which the standby reads the source's archive. If it is null, the source's
+/// Secret is copied.</param>
 internal sealed record StandbyChoices(SiteBucket Bucket, string? StorageClass, string? Credentials);
 
-/// <summary>All that it takes to give a source a standby. Making the plan changes nothing.</summary>
-/// <param name="Target">The second site's KvCluster as it is. At a new site, it has only a name and a namespace.
-/// </param>
-/// <param name="Spec">The spec that the target is to have.</param>
+/// <summary>Everything that must be created or changed to give a source a standby. Making the plan changes
+/// nothing.</summary>
+/// <param name="Target">The second site's KvCluster in its present state. At a new site, this object has only a name
+/// and a namespace.</param>
+/// <param name="Spec">The spec that the second site's KvCluster will get.</param>
 internal sealed record StandbyPlan(ClusterView Source, ClusterView Target, TargetKind Kind, JsonObject Spec)
 {
-    /// <summary>In the order in which to create them.</summary>
+    /// <summary>The objects that the standby needs, in the order in which they must be created.</summary>
     public IReadOnlyList<ObjectCopy> Copies { get; private init; } = [];
 
     public IReadOnlyList<string> Warnings { get; private init; } = [];
@@ -34,7 +36,7 @@ internal sealed record StandbyPlan(ClusterView Source, ClusterView Target, Targe
         }
     }
 
-    /// <summary>The changes to a KvCluster that exists, as a merge patch.</summary>
+    /// <summary>The merge patch that gives an existing KvCluster the planned spec.</summary>
     public JsonObject Patch => JsonPaths.Nest("spec", JsonPaths.PatchBetween(Target.Spec!.AsObject(), Spec));
 
     public string Summary => Kind switch

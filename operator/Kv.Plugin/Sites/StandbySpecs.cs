@@ -8,7 +8,8 @@ namespace Kv.Plugin.Sites;
 /// <summary>Derives the spec of a standby from that of its source.</summary>
 internal static class StandbySpecs
 {
-    /// <summary>These describe the source's past, its present state or its region.</summary>
+    /// <summary>The fields of the source's spec that a new site does not get, because they describe the source's past,
+    /// its present state or its region.</summary>
     private static readonly string[] NotCopied =
     [
         SpecField.Bootstrap, SpecField.Hibernated, SpecField.Paused, SpecField.PreferredLeaderZones,
@@ -18,7 +19,8 @@ internal static class StandbySpecs
     private static readonly string[] OwnDestinations =
         [SpecField.ArchiveDestination, SpecField.SnapshotsDestination, SpecField.UpgradeDestination];
 
-    /// <param name="target">Only its name and namespace are used.</param>
+    /// <summary>Builds the spec of a standby at a new site.</summary>
+    /// <param name="target">The future standby. Only its name and namespace are used.</param>
     public static JsonObject OfNewSite(ClusterView source, ClusterView target, SiteBucket bucket, string? storageClass)
     {
         JsonObject spec = source.Spec!.DeepClone().AsObject();
@@ -27,14 +29,16 @@ internal static class StandbySpecs
         foreach (JsonObject destination in OwnDestinations.Select(spec.At).OfType<JsonObject>())
             bucket.ApplyTo(destination);
 
-        // If the source copies its snapshots to this site's bucket, this site copies them the other way.
+        // If the source copies its snapshots to the new site's bucket, the new site copies its own snapshots to the
+        // source's bucket.
         if (bucket.IsGiven &&
             SiteBucket.IsSame(spec.At(SpecField.SnapshotsCopyTo), spec.At(SpecField.SnapshotsDestination)))
         {
             spec.SetAt(SpecField.SnapshotsCopyTo, source.Spec.At(SpecField.SnapshotsDestination)!.DeepClone());
         }
 
-        // The source or its real standby may be in the same namespace, and have these Services.
+        // The aliases are names of Services. In the source's namespace, the source or another standby of it may already
+        // have those Services.
         if (target.Namespace == source.Namespace && target.Name != source.Name)
             spec.RemoveAt(SpecField.ClientServiceAliases);
         if (storageClass is not null)
@@ -50,8 +54,9 @@ internal static class StandbySpecs
         return spec;
     }
 
-    /// <summary>The old source keeps all its own settings. It also keeps spec.hibernated, which the operator needs
-    /// until the volumes are set aside.</summary>
+    /// <summary>Builds the spec that makes an old source a standby. The old source keeps its own settings. Unless it is
+    /// known to be replaced, it also gets spec.hibernated, which the operator needs until the volumes are set
+    /// aside.</summary>
     public static JsonObject OfOldSource(ClusterView source, ClusterView target)
     {
         JsonObject spec = target.Spec!.DeepClone().AsObject();
@@ -60,7 +65,8 @@ internal static class StandbySpecs
         if (!target.IsReplaced)
             spec[SpecField.Hibernated] = true;
 
-        // If it has followed this bucket before, it knows how to reach it from its own site.
+        // If the old source has followed this bucket before, it keeps the credentials from that time, because they work
+        // at its own site.
         JsonNode? earlier = target.Spec.At(SpecField.Standby);
         JsonObject standby = Following(source, target, settingsFrom: earlier);
         if (SiteBucket.IsSame(earlier.At(StandbyField.Destination), source.ArchiveDestination) &&

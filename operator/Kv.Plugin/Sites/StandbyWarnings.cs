@@ -6,9 +6,10 @@ using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Sites;
 
-/// <summary>What a person should know before confirming the plan of a standby.</summary>
+/// <summary>Finds the warnings that the user should read before confirming the plan for a standby.</summary>
 internal static class StandbyWarnings
 {
+    /// <summary>Returns the text of each warning.</summary>
     /// <param name="surplusUsers">The KvUsers that only the standby's site has.</param>
     public static IEnumerable<string> Of(StandbyPlan plan, StandbyChoices choices, IReadOnlyList<string> surplusUsers)
     {

@@ -8,8 +8,8 @@ using static Kv.Plugin.Sites.Switchovers;
 
 namespace Kv.Plugin.Sites;
 
-/// <summary>Prints the next step of a switchover for Git. It changes nothing, and finds the step from the state of the
-/// two sites.</summary>
+/// <summary>Prints the next step of a switchover as manifests that the user can commit to Git. This class changes
+/// nothing, and finds the step from the present state of the two sites.</summary>
 internal sealed class SwitchoverManifests(ClusterChange source, ClusterChange standby)
 {
     private const string Again = "Then run this command again.";

@@ -6,16 +6,19 @@ using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Sites;
 
-/// <summary>What a switchover needs to know, whether the plugin carries it out or only prints its manifests.</summary>
+/// <summary>The queries and checks that a switchover needs, whether the plugin carries it out or only prints its
+/// manifests.</summary>
 internal static class Switchovers
 {
-    /// <summary>From this release on, a replaced source stops by itself, and leases wait for their clients.</summary>
+    /// <summary>The first release in which a replaced source stops by itself, and in which a promoted cluster extends
+    /// its leases so that their clients have time to move.</summary>
     private static readonly Version SelfStopping = new(10, 5);
 
     public static JsonObject Origin(string mode = nameof(PromotionMode.Switchover)) =>
         JsonPaths.Nest(OriginField.StandbyMode, mode);
 
-    /// <summary>The ID of the cluster that a KvRestore asks for a seal; empty before it has a plan.</summary>
+    /// <summary>Returns the ID of the source cluster that a KvRestore wants to be sealed. The result is empty until the
+    /// KvRestore has a plan.</summary>
     public static string SourceOf(JsonNode? restore) => RequestOf(restore) is [var id, _, _] ? id : "";
 
     public static string SealOf(JsonNode? restore) => RequestOf(restore) is [_, var seal, _] ? seal : "";
@@ -32,7 +35,7 @@ internal static class Switchovers
         source.Status.At(StatusField.ArchiveReplacedBy) is not null || source.IsAsleep ||
         source.Spec.IsTrue(SpecField.Hibernated);
 
-    /// <summary>The standby's KvRestores in the mode Switchover, the newest first.</summary>
+    /// <summary>Lists the standby's KvRestores that are switchovers, the newest first.</summary>
     public static async Task<JsonNode[]> ListAsync(ClusterChange standby) =>
     [
         .. (await standby.Kubectl.GetAsync(ClusterView.Restores)).Items("items")
@@ -42,7 +45,7 @@ internal static class Switchovers
             .OrderByDescending(each => each.Time("metadata.creationTimestamp")),
     ];
 
-    /// <summary>Finds the KvRestore whose seal the source has, and throws if there is none.</summary>
+    /// <summary>Finds the KvRestore that asked for the source's present seal, and throws if there is none.</summary>
     public static async Task<JsonNode> OfSealAsync(ClusterView from, ClusterChange standby, JsonNode[] all)
     {
         string seal = from.Status.Text(StatusField.SealId);
@@ -86,8 +89,9 @@ internal static class Switchovers
         }
     }
 
-    /// <summary>Each site renews its own passwords, and only the plugin sees both.</summary>
-    /// <returns>Null if no password is known to differ.</returns>
+    /// <summary>Warns of users whose passwords differ between the two sites. That happens because each site renews its
+    /// own passwords, and only the plugin can compare them.</summary>
+    /// <returns>Null if the passwords were compared and none differs.</returns>
     public static async Task<string?> FindPasswordWarningAsync(ClusterChange source, Kubectl site, ClusterView to)
     {
         var sites = new SiteReader(source.Kubectl, site with { Namespace = to.Namespace });
@@ -106,7 +110,7 @@ internal static class Switchovers
         }
     }
 
-    /// <summary>What to tell the user once the standby takes writes.</summary>
+    /// <summary>Builds the message that the user gets once the standby accepts writes.</summary>
     public static string MoveNotice(ClusterView promoted)
     {
         long seconds = promoted.Spec.Number(SpecField.StandbyLeaseWaitSeconds) ?? StandbySpec.DefaultLeaseWaitSeconds;

@@ -6,10 +6,11 @@ using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Sites;
 
-/// <summary>Lists the KvUsers that a standby needs, and their passwords. The users of two sites are matched by their
-/// names in etcd, because their KvUsers may have other names.</summary>
-/// <param name="Copies">Each password comes before its KvUser, or the operator would generate another.</param>
-/// <param name="Surplus">The standby's KvUsers that the source does not have.</param>
+/// <summary>Lists the KvUsers that a standby needs, and the Secrets with their passwords. The users of two sites are
+/// matched by their names in etcd, because their KvUsers may have different names.</summary>
+/// <param name="Copies">The objects to copy. Each password comes before its KvUser, because the operator would
+/// otherwise generate another password.</param>
+/// <param name="Surplus">The names of the standby's KvUsers that the source does not have.</param>
 internal sealed record UserCopies(IReadOnlyList<ObjectCopy> Copies, IReadOnlyList<string> Surplus)
 {
     private const string Kind = ResourceKinds.User;
@@ -48,7 +49,8 @@ internal sealed record UserCopies(IReadOnlyList<ObjectCopy> Copies, IReadOnlyLis
             .Where(each => each.At("metadata.deletionTimestamp") is null),
     ];
 
-    /// <summary>The source has never created such a user, so a copy would make the two sites differ.</summary>
+    /// <summary>Whether the source's operator has refused a KvUser and never created the user. Such a KvUser is not
+    /// copied, because the copy would make the two sites differ.</summary>
     private static bool IsRefused(JsonNode user) =>
         user.At(UserField.CreatedUsername) is null &&
         user.Text(UserField.Phase) is not ("" or UserPhases.Pending or UserPhases.Ready);
@@ -57,7 +59,9 @@ internal sealed record UserCopies(IReadOnlyList<ObjectCopy> Copies, IReadOnlyLis
 
     private static string SecretOf(JsonNode user) => user.At(UserField.SecretName)?.Text() ?? user.Name();
 
-    /// <param name="isTaken">Whether the namespace has a KvUser of that name, as when both clusters are in it.</param>
+    /// <summary>Builds the manifest of a KvUser's copy for the standby.</summary>
+    /// <param name="isTaken">Whether the standby's namespace already has a KvUser of the original's name, for example
+    /// because both clusters are in that namespace. The copy then gets another name.</param>
     private static JsonObject CopyOf(JsonNode original, string standby, string @namespace, bool isTaken)
     {
         string prefix = $"{original.Text(UserField.Cluster)}-";
@@ -76,8 +80,9 @@ internal sealed record UserCopies(IReadOnlyList<ObjectCopy> Copies, IReadOnlyLis
         return manifest;
     }
 
-    /// <returns>Null for a user without a password. The standby's operator issues certificates from the shared CA.
-    /// </returns>
+    /// <summary>Prepares the copy of a user's password Secret. Returns null for a user without a password. A
+    /// certificate needs no copy, because the standby's operator issues one from the CA that both sites
+    /// share.</summary>
     private static async Task<ObjectCopy?> ComparePasswordAsync(SiteReader sites, JsonNode original, JsonNode user)
     {
         SiteReader ofSecrets = sites.In(original.At(UserField.SecretNamespaceName)?.Text());
@@ -90,7 +95,8 @@ internal sealed record UserCopies(IReadOnlyList<ObjectCopy> Copies, IReadOnlyLis
         ObjectCopy copy = await ofSecrets.CompareAsync(
             SpecReferences.Secret, secret, SecretOf(user), $"the password of {UsernameOf(user)}", key);
 
-        // With the source's values, the operator would take the Secret for a backup tool's copy, and empty it.
+        // These annotations must name the standby's KvUser and namespace. If they kept the source's values, the
+        // operator would take the Secret for a backup tool's copy, and would empty it.
         annotations[Names.User] = $"{sites.To.Namespace}/{user.Name()}";
         annotations[Names.WrittenIn] = ofSecrets.To.Namespace;
         JsonNode metadata = copy.Manifest!["metadata"]!;

@@ -12,7 +12,8 @@ using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Store;
 
-/// <summary>A certificate and a login from the cluster's Secrets. They are never written to a file.</summary>
+/// <summary>The client certificate and the login with which the plugin calls a member. Both are read from the cluster's
+/// Secrets, and are never written to a file.</summary>
 internal sealed class Credentials : ICertificateReader
 {
     /// <summary>A placeholder for a file path, which means that the PEM data is read from the Secret.</summary>
@@ -26,8 +27,9 @@ internal sealed class Credentials : ICertificateReader
 
     public (string User, string Password)? Login { get; private set; }
 
-    /// <param name="chosen">The name of the only Secret to use; null to use the most privileged one that the user may
-    /// read.</param>
+    /// <summary>Reads the certificate and the login from the cluster's Secrets.</summary>
+    /// <param name="chosen">The name of the only Secret to use. If it is null, the result comes from the most
+    /// privileged Secrets that the user may read.</param>
     public static async Task<Credentials> FindAsync(Kubectl kubectl, ClusterView cluster, string? chosen)
     {
         JsonNode? auth = cluster.Spec.At(SpecField.Auth);
@@ -69,7 +71,8 @@ internal sealed class Credentials : ICertificateReader
         chain.ImportFromPem(certificates);
         var leaf = X509Certificate2.CreateFromPem(certificates, Load(keyPath, "tls.key"));
 
-        // Windows cannot use a key for TLS that exists only in this process.
+        // The certificate is exported and loaded again, because Windows cannot use a key for TLS that exists only in
+        // this process's memory.
         if (OperatingSystem.IsWindows())
             leaf = X509CertificateLoader.LoadPkcs12(leaf.Export(X509ContentType.Pkcs12), password: null);
         return CertificateContexts.Create(leaf, chain.Skip(1));
@@ -90,7 +93,9 @@ internal sealed class Credentials : ICertificateReader
             yield return SecretOf(user);
     }
 
-    /// <summary>A restored or adopted cluster has no Secret for root, because that user existed before.</summary>
+    /// <summary>Returns the names of the Secrets that may hold a login, the most privileged first. The operator's own
+    /// login follows that of root, because a restored or adopted cluster has no Secret for root, which existed
+    /// before.</summary>
     private static string[] LoginsOf(ClusterView cluster) => cluster switch
     {
         _ when cluster.Spec.Text(SpecField.AuthSecretName) is { Length: > 0 } name => [name],

@@ -6,8 +6,9 @@ using Mvccpb;
 
 namespace Kv.Plugin.Store;
 
-/// <summary>Counts the present keys and the recent writes of each prefix.</summary>
-/// <param name="depth">The most separators in a prefix, not counting one at the start.</param>
+/// <summary>Counts the present keys and the recent writes of each prefix, by reading them from a member.</summary>
+/// <param name="depth">The maximum number of separators in a prefix. A separator at the start of a key does not
+/// count.</param>
 internal sealed class PrefixUsage(int depth, byte separator)
 {
     public const int PrefixesMax = 100_000;
@@ -26,8 +27,9 @@ internal sealed class PrefixUsage(int depth, byte separator)
     /// <summary>The range of revisions whose writes were counted.</summary>
     public (long First, long Last) Revisions { get; private set; }
 
-    /// <param name="prefix">Only keys below it are read.</param>
-    /// <param name="history">The most revisions to read.</param>
+    /// <summary>Reads the keys and their history from a member, and adds them to the counts.</summary>
+    /// <param name="prefix">Only the keys that begin with this prefix are read.</param>
+    /// <param name="history">The maximum number of revisions whose writes are read.</param>
     public async Task MeasureAsync(
         CallInvoker calls, string prefix, long history, Action<long> onProgress, CancellationToken cancellationToken)
     {
@@ -82,7 +84,8 @@ internal sealed class PrefixUsage(int depth, byte separator)
         return _prefixes.TryGetValue(prefix, out Usage? usage) ? usage : _prefixes[prefix] = new Usage();
     }
 
-    /// <returns>Zero, or the revision to start from again because of a compaction.</returns>
+    /// <summary>Counts the writes in a range of revisions by watching them. Returns zero when the count is complete. If
+    /// a compaction has removed the first revisions, returns the revision from which to start again.</summary>
     private async Task<long> CountWritesAsync(
         CallInvoker calls, WatchCreateRequest watch, long last, CancellationToken cancellationToken)
     {
@@ -92,7 +95,8 @@ internal sealed class PrefixUsage(int depth, byte separator)
         await stream.RequestStream.WriteAsync(new WatchRequest { CreateRequest = watch }, cancellationToken);
         while (true)
         {
-            // The server reports progress only once the watcher has caught up, and ignores earlier requests.
+            // Progress is requested repeatedly, because the server ignores such requests until the watcher has caught
+            // up.
             Task<bool> next = stream.ResponseStream.MoveNext(cancellationToken);
             while (await Task.WhenAny(next, Task.Delay(200, cancellationToken)) != next)
                 await stream.RequestStream.WriteAsync(new WatchRequest { ProgressRequest = new() }, cancellationToken);

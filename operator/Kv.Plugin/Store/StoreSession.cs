@@ -15,7 +15,7 @@ using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Store;
 
-/// <summary>A forwarded port to one member, with the credentials for it.</summary>
+/// <summary>A connection to one member through a forwarded port, with the credentials that the member needs.</summary>
 internal sealed class StoreSession(ForwardedPort port, Credentials credentials, bool usesTls) : IDisposable
 {
     private const int ClientPort = 2379;
@@ -29,7 +29,9 @@ internal sealed class StoreSession(ForwardedPort port, Credentials credentials, 
 
     private string Endpoint => $"{(usesTls ? "https" : "http")}://{port.Address}";
 
-    /// <param name="member">Null for the leader, or else any member that runs.</param>
+    /// <summary>Chooses a member's pod, finds the credentials, and forwards a port to the pod.</summary>
+    /// <param name="member">The member to connect to. If it is null, the leader is preferred, and otherwise any running
+    /// member is used.</param>
     public static async Task<StoreSession> OpenAsync(Kubectl kubectl, string name, string? member, string? secret)
     {
         Task<JsonNode?> listing = kubectl.FindAsync("pods", $"--selector={ClusterView.PodsOf(name)}");
@@ -98,7 +100,8 @@ internal sealed class StoreSession(ForwardedPort port, Credentials credentials, 
         return 1;
     }
 
-    // A cluster can have a login Secret before it has authentication, and would then refuse the login.
+    // Asks the member whether authentication is off. A cluster can have a login Secret before authentication is on, and
+    // the member would then refuse the login.
     private async Task<bool> IsAuthOffAsync(CancellationToken cancellationToken)
     {
         _channel ??= OpenChannel();
