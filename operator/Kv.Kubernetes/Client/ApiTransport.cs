@@ -71,10 +71,7 @@ internal sealed class ApiTransport(
                 pause = busy;
                 code = (int)outcome.Failure.Code;
             }
-            catch (Exception exception) when (
-                exception is HttpRequestException or IOException
-                && request is { IsStream: false, Method.Method: "GET" }
-                && attempt < ReadTriesMax)
+            catch (Exception exception) when (IsUnansweredRead(request, exception) && attempt < ReadTriesMax)
             {
                 pause = jitter.Around(ReadPause * attempt, part: 0.5);
             }
@@ -82,6 +79,12 @@ internal sealed class ApiTransport(
             metrics.CountRetry(request, _host, code);
             await Task.Delay(pause, time, cancellationToken);
         }
+    }
+
+    private static bool IsUnansweredRead(ApiRequest request, Exception exception)
+    {
+        bool isRead = request is { IsStream: false, Method.Method: "GET" };
+        return isRead && exception is HttpRequestException or IOException;
     }
 
     private async Task PaceAsync(ApiRequest request, CancellationToken cancellationToken)

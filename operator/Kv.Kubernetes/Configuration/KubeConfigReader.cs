@@ -18,8 +18,7 @@ internal static class KubeConfigReader
         var chosen = Find(config.Contexts, each => each.Name, name, "context").ContextDetails
             ?? throw new KubeConfigException($"The context '{name}' of the kubeconfig is empty.");
         var endpoint = Find(config.Clusters, each => each.Name, chosen.Cluster, "cluster").ClusterEndpoint;
-        if (endpoint is not KubeConfigCluster cluster
-            || !Uri.TryCreate(cluster.Server, UriKind.Absolute, out var host) || host.Scheme is not ("http" or "https"))
+        if (endpoint is not KubeConfigCluster cluster || !IsHttpAddress(cluster.Server))
         {
             throw new KubeConfigException(
                 $"The kubeconfig cluster '{chosen.Cluster}' needs a server of the form https://host:port.");
@@ -37,6 +36,9 @@ internal static class KubeConfigReader
             Impersonation = [.. ImpersonationOf(user)],
         };
     }
+
+    private static bool IsHttpAddress(string? server) =>
+        Uri.TryCreate(server, UriKind.Absolute, out var address) && address.Scheme is "http" or "https";
 
     private static Settings Build(ClusterEndpoint cluster, UserCredentials user, string? @namespace = null)
     {

@@ -66,11 +66,15 @@ public sealed record KubernetesClientConfiguration
         {
             return OfAccount(Settings.InClusterConfig(), AccountFolder, TimeProvider.System);
         }
-        catch (Exception exception) when (exception is k8s.Exceptions.KubeConfigException
-            or IOException or UnauthorizedAccessException or CryptographicException or FormatException)
+        catch (Exception exception) when (IsUnreadable(exception) || IsInvalid(exception))
         {
             throw new KubeConfigException($"The pod's service account cannot be used: {exception.Message}", exception);
         }
+
+        static bool IsUnreadable(Exception exception) => exception is IOException or UnauthorizedAccessException;
+
+        static bool IsInvalid(Exception exception) =>
+            exception is k8s.Exceptions.KubeConfigException or CryptographicException or FormatException;
     }
 
     /// <summary>Builds the configuration from a kubeconfig.</summary>

@@ -147,9 +147,7 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
                 reflector.Forget();
                 await RestAsync(pause, exception.Message, cancellationToken);
             }
-            catch (Exception exception) when (
-                exception is KubernetesException or HttpRequestException or IOException or TimeoutException
-                    or Configuration.KubeConfigException)
+            catch (Exception exception) when (RequestFailures.Include(exception))
             {
                 await RestAsync(pause, exception.Message, cancellationToken);
             }

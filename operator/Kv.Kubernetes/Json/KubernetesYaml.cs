@@ -103,7 +103,8 @@ public static class KubernetesYaml
         number = 0;
 
         // Values such as "Infinity" stay strings, because JSON has no number for them.
-        return (char.IsAsciiDigit(text[0]) || text[0] is '-' or '+' or '.')
+        bool beginsLikeNumber = char.IsAsciiDigit(text[0]) || text[0] is '-' or '+' or '.';
+        return beginsLikeNumber
             && double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out number)
             && double.IsFinite(number);
     }

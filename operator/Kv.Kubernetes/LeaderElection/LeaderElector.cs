@@ -92,7 +92,7 @@ public sealed class LeaderElector(
             // Read the Lease again, because the server may have applied a write whose response never arrived.
             await client.ModifyAsync<V1Lease>(config.LeaseName, config.LeaseNamespace, TryFree, cancellationToken);
         }
-        catch (Exception exception) when (IsRequestFailure(exception) || exception is OperationCanceledException)
+        catch (Exception exception) when (RequestFailures.Include(exception) || exception is OperationCanceledException)
         {
             Log.LeaseNotReleased(logger, _name, exception.Message);
         }
@@ -157,7 +157,7 @@ public sealed class LeaderElector(
         {
             return false;
         }
-        catch (Exception exception) when (IsRequestFailure(exception))
+        catch (Exception exception) when (RequestFailures.Include(exception))
         {
             Log.LeaseFailed(logger, _name, exception.Message);
             return false;
@@ -217,12 +217,15 @@ public sealed class LeaderElector(
         Interlocked.Exchange(ref _observedAt, time.GetTimestamp());
     }
 
-    private static bool IsSame(V1Lease lease, V1Lease? other) =>
-        other is not null
-        && lease.Spec.HolderIdentity == other.Spec.HolderIdentity
-        && lease.Spec.RenewTime == other.Spec.RenewTime
-        && lease.Spec.AcquireTime == other.Spec.AcquireTime
-        && lease.Spec.LeaseTransitions == other.Spec.LeaseTransitions;
+    private static bool IsSame(V1Lease lease, V1Lease? other)
+    {
+        if (other is null)
+            return false;
+        return lease.Spec.HolderIdentity == other.Spec.HolderIdentity
+            && lease.Spec.RenewTime == other.Spec.RenewTime
+            && lease.Spec.AcquireTime == other.Spec.AcquireTime
+            && lease.Spec.LeaseTransitions == other.Spec.LeaseTransitions;
+    }
 
     private V1Lease NewLease()
     {
@@ -240,8 +243,4 @@ public sealed class LeaderElector(
             },
         };
     }
-
-    private static bool IsRequestFailure(Exception failure) =>
-        failure is KubernetesException or HttpRequestException or IOException or TimeoutException
-            or Configuration.KubeConfigException;
 }

@@ -26,9 +26,12 @@ public static class ChangeFilters
 
     private static bool AreEqual(IDictionary<string, string>? left, IDictionary<string, string>? right)
     {
+        int leftCount = left?.Count ?? 0;
+        int rightCount = right?.Count ?? 0;
+        if (leftCount != rightCount)
+            return false;
         if (left is null || right is null)
-            return (left?.Count ?? 0) == (right?.Count ?? 0);
-        return left.Count == right.Count
-            && left.All(each => right.TryGetValue(each.Key, out string? value) && value == each.Value);
+            return true;
+        return left.All(each => right.TryGetValue(each.Key, out string? value) && value == each.Value);
     }
 }

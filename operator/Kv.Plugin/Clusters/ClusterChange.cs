@@ -25,10 +25,13 @@ internal sealed record ClusterChange(Kubectl Kubectl, Screen Screen, string Name
 
     public Task<ClusterView> ReadAsync() => ClusterView.ReadAsync(Kubectl, Name);
 
-    public async Task<ClusterView> ReadUnpausedAsync() =>
-        await ReadAsync() is var cluster && cluster.Spec.IsTrue(SpecField.Paused)
-        ? throw new PluginException($"{Title} is paused, so the operator would not act. Set spec.paused to false")
-        : cluster;
+    public async Task<ClusterView> ReadUnpausedAsync()
+    {
+        ClusterView cluster = await ReadAsync();
+        if (cluster.Spec.IsTrue(SpecField.Paused))
+            throw new PluginException($"{Title} is paused, so the operator would not act. Set spec.paused to false");
+        return cluster;
+    }
 
     public Task ConfirmAsync() => IsConfirmed ? Task.CompletedTask : Screen.ConfirmAsync(Name, Kubectl.Interrupted);
 

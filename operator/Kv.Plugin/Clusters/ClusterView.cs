@@ -65,22 +65,31 @@ internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
 
     /// <summary>Whether all members serve. That can be true although the cluster is not Ready, because an invalid spec
     /// or a failed rollout keeps the condition Ready false.</summary>
-    public bool IsUp => Says(ConditionTypes.Ready) ||
-        (Says(ConditionTypes.Available) &&
-            Status.Number(StatusField.ReadyReplicas) >= Spec.Number(SpecField.Replicas) &&
-            (Says(ConditionTypes.SpecValid, "False") || Status.At(StatusField.FailedRollout) is not null));
+    public bool IsUp
+    {
+        get
+        {
+            if (Says(ConditionTypes.Ready))
+                return true;
+            bool hasAllReplicas = Status.Number(StatusField.ReadyReplicas) >= Spec.Number(SpecField.Replicas);
+            bool hasFailedChange =
+                Says(ConditionTypes.SpecValid, "False") || Status.At(StatusField.FailedRollout) is not null;
+            return Says(ConditionTypes.Available) && hasAllReplicas && hasFailedChange;
+        }
+    }
 
     /// <summary>Whether the cluster is a standby. A paused standby has the phase Paused, so it is recognized by having
     /// a standby's status and no cluster ID.</summary>
-    public bool IsStandby => Status.Text(StatusField.Phase) == ClusterPhases.Standby ||
-        (Status.Text(StatusField.Phase) == ClusterPhases.Paused && Id == "" &&
-            Status.At(StatusField.Standby) is not null);
+    public bool IsStandby => Status.Text(StatusField.Phase) switch
+    {
+        ClusterPhases.Standby => true,
+        ClusterPhases.Paused => Id == "" && Status.At(StatusField.Standby) is not null,
+        _ => false,
+    };
 
     /// <summary>Whether the cluster is a standby, has been sealed for a switchover, or has been replaced by its
     /// standby. Such a cluster does not become ready by itself, so a command must not wait for that.</summary>
-    public bool IsOutOfService => IsStandby || IsReplaced || Status.Items(StatusField.Conditions).Any(
-        each => each.Text("type") is ConditionTypes.Ready or ConditionTypes.Degraded &&
-            each.Text("reason") is Reasons.Sealed or Reasons.Replaced);
+    public bool IsOutOfService => IsStandby || IsReplaced || Status.Items(StatusField.Conditions).Any(ReportsHandover);
 
     /// <summary>Whether the cluster has found the notice that a promoted standby writes into its source's
     /// archive.</summary>
@@ -90,9 +99,14 @@ internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
 
     public bool IsAsleep => Status.Text(StatusField.HibernationStep) == HibernationSteps.Asleep;
 
-    public bool UsesTls => Status.Text(StatusField.TlsClientMode) is { Length: > 0 } mode
-        ? mode is TlsModes.Tls or TlsModes.TlsPreferred
-        : Spec.At(SpecField.TlsClient) is not null;
+    /// <summary>Whether clients should connect with TLS. The status decides, because a change of the spec takes a
+    /// rollout. The spec is used only if the status has no mode.</summary>
+    public bool UsesTls => Status.Text(StatusField.TlsClientMode) switch
+    {
+        "" => Spec.At(SpecField.TlsClient) is not null,
+        TlsModes.Tls or TlsModes.TlsPreferred => true,
+        _ => false,
+    };
 
     public static async Task<ClusterView> ReadAsync(Kubectl kubectl, string name) =>
         new(await kubectl.GetAsync($"{Resource}/{name}"), kubectl);
@@ -125,6 +139,7 @@ internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
 
     public JsonObject? PodAnnotations() => Spec.At(SpecField.PodMetadataAnnotations)?.AsObject();
 
+    /// <summary>Whether the cluster has the condition with the given status.</summary>
     public bool Says(string type, string status = "True") => Condition(type).Text("status") == status;
 
     /// <summary>Returns the value of the cluster's annotation, or an empty text if there is none.</summary>
@@ -139,4 +154,10 @@ internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
 
     public static bool IsGood(JsonNode snapshot) =>
         snapshot.Text(SnapshotField.Phase) == SnapshotPhases.Done && snapshot.IsTrue(SnapshotField.Verified);
+
+    private static bool ReportsHandover(JsonNode condition)
+    {
+        bool isSummary = condition.Text("type") is ConditionTypes.Ready or ConditionTypes.Degraded;
+        return isSummary && condition.Text("reason") is Reasons.Sealed or Reasons.Replaced;
+    }
 }

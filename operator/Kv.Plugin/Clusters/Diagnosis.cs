@@ -17,9 +17,9 @@ internal static class Diagnosis
     private static readonly TimeSpan RepairShownFor = TimeSpan.FromDays(7);
 
     /// <summary>Lists each of the cluster's problems once, with the serious problems before the warnings.</summary>
-    public static IReadOnlyList<Finding> Of(ClusterView cluster, MemberPods pods, DateTimeOffset now)
+    public static IReadOnlyList<Problem> Of(ClusterView cluster, MemberPods pods, DateTimeOffset now)
     {
-        Finding[] all =
+        Problem[] all =
         [
             .. OfMembers(cluster, pods, now),
             .. OfStatusAge(cluster, now),
@@ -28,25 +28,25 @@ internal static class Diagnosis
             .. OfOldSource(cluster),
             .. OldKeys.Find(cluster),
         ];
-        return [.. all.OrderByDescending(each => each.IsFault).DistinctBy(each => (each.Reason, each.Message))];
+        return [.. all.OrderByDescending(each => each.IsSerious).DistinctBy(each => (each.Reason, each.Message))];
     }
 
     /// <summary>Whether any condition about the backups is False or Unknown. The answer is always false for a standby,
     /// because a standby takes no backups before its promotion.</summary>
-    public static bool DoubtsBackups(ClusterView cluster) =>
+    public static bool HasBackupWarning(ClusterView cluster) =>
         !cluster.IsStandby &&
         ConditionAdvice.BackupTypes.Any(type => cluster.Condition(type) is not null && !cluster.Says(type));
 
     /// <summary>Whether the problem means that the cluster's status no longer describes the cluster.</summary>
-    public static bool ShowsOutdatedStatus(Finding finding) =>
-        finding.Reason == ProblemAdvice.StaleStatus.Reason || finding.Reason == ProblemAdvice.PodsNotReady.Reason;
+    public static bool ShowsOutdatedStatus(Problem problem) =>
+        problem.Reason == ProblemAdvice.StaleStatus.Reason || problem.Reason == ProblemAdvice.PodsNotReady.Reason;
 
-    private static IEnumerable<Finding> OfMembers(ClusterView cluster, MemberPods pods, DateTimeOffset now)
+    private static IEnumerable<Problem> OfMembers(ClusterView cluster, MemberPods pods, DateTimeOffset now)
     {
         string[] unready = [.. cluster.Members.Where(pods.Contradicts).Select(each => each.Text(MemberField.Name))];
         if (unready.Length > 0)
         {
-            yield return Finding.Serious(
+            yield return Problem.Serious(
                 ProblemAdvice.PodsNotReady,
                 $"The status is out of date. These members have no ready pod: {string.Join(", ", unready)}.");
         }
@@ -56,33 +56,33 @@ internal static class Diagnosis
             string name = member.Text(MemberField.Name);
             if (member.Text(MemberField.DamagedFile) is { Length: > 0 } file)
             {
-                yield return Finding.Serious(
+                yield return Problem.Serious(
                     ProblemAdvice.FileDamaged, $"The {file} of {name} is damaged or gone, so it may not start again.");
             }
 
             TimeSpan? sinceRepair = now - member.Time(MemberField.RepairedAt);
             if (sinceRepair <= RepairShownFor)
             {
-                yield return Finding.Warning(
+                yield return Problem.Warning(
                     ProblemAdvice.MemberRepaired,
                     $"{name} repaired its damaged database or log {Screen.Age(sinceRepair)} ago.");
             }
         }
     }
 
-    private static IEnumerable<Finding> OfStatusAge(ClusterView cluster, DateTimeOffset now)
+    private static IEnumerable<Problem> OfStatusAge(ClusterView cluster, DateTimeOffset now)
     {
         // The API server fills in the defaults of a status, so even a new cluster has a status. Only the operator
         // writes a phase.
         if (cluster.Status.At(StatusField.Phase) is null)
-            yield return Finding.Serious(ProblemAdvice.NoStatus, "The operator has not seen this cluster yet.");
+            yield return Problem.Serious(ProblemAdvice.NoStatus, "The operator has not seen this cluster yet.");
 
         TimeSpan? age = now - cluster.Status.Time(StatusField.ObservedAt);
         if (age > StatusAgeMax)
-            yield return Finding.Serious(ProblemAdvice.StaleStatus, $"This status is {Screen.Age(age)} old.");
+            yield return Problem.Serious(ProblemAdvice.StaleStatus, $"This status is {Screen.Age(age)} old.");
     }
 
-    private static IEnumerable<Finding> OfConditions(ClusterView cluster)
+    private static IEnumerable<Problem> OfConditions(ClusterView cluster)
     {
         foreach (ConditionAdvice condition in ConditionAdvice.All.Where(each => cluster.Says(each.Type, each.Status)))
         {
@@ -98,13 +98,13 @@ internal static class Diagnosis
         }
     }
 
-    private static Finding Describe(ClusterView cluster, ConditionAdvice condition, string reason, string message)
+    private static Problem Describe(ClusterView cluster, ConditionAdvice condition, string reason, string message)
     {
-        string title = condition.IsFault ? reason : $"{condition.Type}={condition.Status} ({reason})";
+        string title = condition.IsSerious ? reason : $"{condition.Type}={condition.Status} ({reason})";
         if (IsHeldUpByPause(cluster, reason))
         {
             const string Resume = "The operator does nothing while the cluster is paused. Let it go on:";
-            return new Finding(title, message, Resume, condition.IsFault)
+            return new Problem(title, message, Resume, condition.IsSerious)
             {
                 Command = $"kubectl patch kvcluster {cluster.Arguments} {Kubectl.ManagerFlag} " +
                     """--type merge -p '{"spec":{"paused":false}}'""",
@@ -112,7 +112,7 @@ internal static class Diagnosis
         }
 
         bool isStoppedSource = reason == Reasons.Replaced && cluster.IsAsleep;
-        return new Finding(title, message, ChooseAdvice(cluster, condition, reason), condition.IsFault)
+        return new Problem(title, message, ChooseAdvice(cluster, condition, reason), condition.IsSerious)
         {
             Command = isStoppedSource
                 ? SiteHints.CommandToFollowFrom(cluster)
@@ -127,12 +127,12 @@ internal static class Diagnosis
 
     /// <summary>Warns of a hibernated cluster that a standby has replaced. If a person hibernated that cluster, it
     /// matches its spec, and so the operator lists no problem.</summary>
-    private static IEnumerable<Finding> OfOldSource(ClusterView cluster)
+    private static IEnumerable<Problem> OfOldSource(ClusterView cluster)
     {
         if (!cluster.IsReplaced || !cluster.IsAsleep || HasProblem(cluster, Reasons.Replaced))
             yield break;
-        yield return new Finding(
-            Reasons.Replaced, "Awake, it could be a second writer.", "Make this site a standby.", IsFault: false)
+        yield return new Problem(
+            Reasons.Replaced, "Awake, it could be a second writer.", "Make this site a standby.", IsSerious: false)
         {
             Command = SiteHints.CommandToFollowFrom(cluster),
         };
@@ -140,7 +140,7 @@ internal static class Diagnosis
 
     /// <summary>Reports that the spec asks for authentication which is still off. The operator lists no problem while
     /// it waits to turn authentication on, although all clients can reach the data meanwhile.</summary>
-    private static IEnumerable<Finding> OfAuthentication(ClusterView cluster)
+    private static IEnumerable<Problem> OfAuthentication(ClusterView cluster)
     {
         // AccessDenied means that authentication is on, whatever the status says. Restored data can have
         // authentication on before the operator has a user there.
@@ -152,8 +152,8 @@ internal static class Diagnosis
         if (isAwaited && cluster.Says(ConditionTypes.Available) && cause.Length > 0)
         {
             string message = $"The spec asks for authentication, but it is still off. {cause}";
-            Finding finding = Finding.Serious(ProblemAdvice.AuthenticationOff, message);
-            yield return finding with { Command = cluster.EditCommand };
+            var problem = Problem.Serious(ProblemAdvice.AuthenticationOff, message);
+            yield return problem with { Command = cluster.EditCommand };
         }
     }
 

@@ -10,19 +10,27 @@ namespace Kv.Plugin.Clusters;
 internal sealed class MemberPods(ClusterView cluster, JsonNode? list)
 {
     /// <summary>The number of members that are ready according to both the status and their pods.</summary>
-    public long ReadyCount => list is null
-        ? Reported
-        : Math.Min(
-            Reported, cluster.Members.Count(each => each.IsTrue(MemberField.Healthy) && StateOf(each) == "Running"));
+    public long ReadyCount => list is null ? Reported : Math.Min(Reported, cluster.Members.Count(IsHealthyAndRunning));
 
     private long Reported => cluster.Status.Number(StatusField.ReadyReplicas) ?? 0;
 
     /// <summary>Whether the status calls a member healthy although the member's pod is not ready. A new member serves
     /// shortly before its first readiness probe. So a pod that exists contradicts the status only if the status also
     /// counts more ready members than the pods confirm.</summary>
-    public bool Contradicts(JsonNode member) => list is not null && member.IsTrue(MemberField.Healthy) &&
-        StateOf(member) != "Running" && (ReadyCount < Reported || StateOf(member) == "none");
+    public bool Contradicts(JsonNode member)
+    {
+        if (list is null || !member.IsTrue(MemberField.Healthy))
+            return false;
+        return StateOf(member) switch
+        {
+            "Running" => false,
+            "none" => true,
+            _ => ReadyCount < Reported,
+        };
+    }
 
+    /// <summary>Describes the state of a member's pod in one word. The word is "none" if the pod does not exist, and
+    /// "?" if the user may not list pods.</summary>
     public string StateOf(JsonNode member)
     {
         if (Array.Find(list.Items("items"), each => each.Name() == member.Text(MemberField.Name)) is not { } pod)
@@ -32,10 +40,15 @@ internal sealed class MemberPods(ClusterView cluster, JsonNode? list)
         string? waiting = pod.Items("status.initContainerStatuses").Concat(pod.Items("status.containerStatuses"))
             .Select(each => each.Text("state.waiting.reason")).FirstOrDefault(reason => reason.Length > 0);
 
-        // A pod on a dead node keeps the phase Running. Only its condition Ready changes.
-        bool isReady =
-            pod.Items("status.conditions").Any(each => each.Text("type") == "Ready" && each.Text("status") == "True");
         string phase = pod.Text("status.phase");
-        return waiting ?? (phase == "Running" && !isReady ? "NotReady" : phase);
+        return waiting ?? (phase == "Running" && !IsReady(pod) ? "NotReady" : phase);
     }
+
+    /// <summary>Whether a pod has the condition Ready. The phase is not enough, because a pod on a dead node keeps the
+    /// phase Running.</summary>
+    public static bool IsReady(JsonNode pod) =>
+        pod.Items("status.conditions").Any(each => each.Text("type") == "Ready" && each.Text("status") == "True");
+
+    private bool IsHealthyAndRunning(JsonNode member) =>
+        member.IsTrue(MemberField.Healthy) && StateOf(member) == "Running";
 }

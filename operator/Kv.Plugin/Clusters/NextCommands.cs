@@ -8,6 +8,17 @@ namespace Kv.Plugin.Clusters;
 /// the facts that the person needs.</summary>
 internal static class NextCommands
 {
+    /// <summary>The reasons whose cure is a change of the cluster's spec.</summary>
+    private static readonly HashSet<string> CuredInSpec =
+    [
+        Reasons.InvalidSpec, Reasons.ResumeUncertain, Reasons.CertManagerMissing, Reasons.TlsChangeRefused,
+        Reasons.HibernationBlocked, Reasons.PodImageMissing, Reasons.PodOutOfMemory, Reasons.RolloutStalled,
+        Reasons.UnsupportedVersion, Reasons.UnexpectedVersion, Reasons.StoreFull, Reasons.LowSpace, Reasons.LowMemory,
+        Reasons.CannotGrow, Reasons.CannotShrink, Reasons.RestoreFailed, Reasons.RecoveryFailed, Reasons.SecretMissing,
+        Reasons.ClaimMissing, Reasons.EtcdUnreachable, Reasons.EtcdUntrusted, Reasons.EtcdUnsupported,
+        Reasons.EtcdIsAnother, Reasons.EtcdMismatch,
+    ];
+
     /// <summary>Returns the command for a problem's reason. Returns null if the reason has no command, as may be the
     /// case for a reason of a later operator.</summary>
     /// <param name="scope">The flags that select the cluster's namespace and site, from
@@ -18,7 +29,7 @@ internal static class NextCommands
         string pods = $"-l {Names.Cluster}={name} {scope}";
         return reason switch
         {
-            _ when IsCuredInSpec(reason) => $"kubectl edit kvcluster {cluster} {Kubectl.ManagerFlag}",
+            _ when CuredInSpec.Contains(reason) => $"kubectl edit kvcluster {cluster} {Kubectl.ManagerFlag}",
             Reasons.RecoveryRefused => $"kubectl annotate kvcluster {cluster} {Kubectl.ManagerFlag} {Names.Recover}-",
             Reasons.DataLost or Reasons.UpgradeSnapshotFailed => $"kubectl kv backups {cluster}",
             Reasons.Sealed => $"kubectl kv switchover {cluster} --to-context OTHER-SITE",
@@ -36,14 +47,4 @@ internal static class NextCommands
             _ => null,
         };
     }
-
-    private static bool IsCuredInSpec(string reason) => reason
-        is Reasons.InvalidSpec or Reasons.ResumeUncertain or Reasons.CertManagerMissing or Reasons.TlsChangeRefused
-        or Reasons.HibernationBlocked
-        or Reasons.PodImageMissing or Reasons.PodOutOfMemory or Reasons.RolloutStalled or Reasons.UnsupportedVersion
-        or Reasons.UnexpectedVersion
-        or Reasons.StoreFull or Reasons.LowSpace or Reasons.LowMemory or Reasons.CannotGrow or Reasons.CannotShrink
-        or Reasons.RestoreFailed or Reasons.RecoveryFailed or Reasons.SecretMissing or Reasons.ClaimMissing
-        or Reasons.EtcdUnreachable or Reasons.EtcdUntrusted or Reasons.EtcdUnsupported or Reasons.EtcdIsAnother
-        or Reasons.EtcdMismatch;
 }

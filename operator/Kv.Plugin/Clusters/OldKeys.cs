@@ -8,17 +8,26 @@ namespace Kv.Plugin.Clusters;
 /// <summary>Reports the private keys that older backups need, but that the cluster's identity Secret lacks.</summary>
 internal static class OldKeys
 {
-    public static IEnumerable<Finding> Find(ClusterView cluster) => MissingIn(cluster).Select(key => Finding.Warning(
+    public static IEnumerable<Problem> Find(ClusterView cluster) => MissingIn(cluster).Select(key => Problem.Warning(
         ProblemAdvice.BackupKeyMissing,
         $"Older backups need the private key of {key}, which the identity Secret lacks."));
 
-    public static bool Lock(ClusterView cluster, JsonNode snapshot) =>
-        snapshot.Items(SnapshotField.DestinationEncryptionRecipients).Concat(snapshot.Items(SnapshotField.Recipients))
-            .ToArray()
-            is [_, ..] keys && keys.All(key => MissingIn(cluster).Contains(key.Text()));
+    /// <summary>Whether a snapshot cannot be decrypted, because the private keys of all its recipients are missing.
+    /// </summary>
+    public static bool AreAllMissing(ClusterView cluster, JsonNode snapshot)
+    {
+        JsonNode[] recipients =
+        [
+            .. snapshot.Items(SnapshotField.DestinationEncryptionRecipients),
+            .. snapshot.Items(SnapshotField.Recipients),
+        ];
+        return recipients.Length > 0 && recipients.All(each => MissingIn(cluster).Contains(each.Text()));
+    }
 
     private static IEnumerable<string> MissingIn(ClusterView cluster) =>
-        cluster.Status.Items(StatusField.SnapshotsOldKeys).Concat(cluster.Status.Items(StatusField.ArchiveOldKeys))
-            .Where(key => key.Text(OldKeyField.Missing) == "true").Select(key => key.Text(OldKeyField.Recipient))
+        cluster.Status.Items(StatusField.SnapshotsOldKeys)
+            .Concat(cluster.Status.Items(StatusField.ArchiveOldKeys))
+            .Where(key => key.Text(OldKeyField.Missing) == "true")
+            .Select(key => key.Text(OldKeyField.Recipient))
             .Distinct();
 }

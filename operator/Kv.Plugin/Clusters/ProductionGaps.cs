@@ -20,31 +20,32 @@ internal static class ProductionGaps
         bool isSpread = Has(SpecField.SchedulingAffinity)
             ? Has($"{SpecField.SchedulingAffinity}.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution")
             : spec.Text(SpecField.SchedulingNodeSpread) == nameof(SpreadRule.Required);
+        bool hasCpu = Has($"{SpecField.ResourcesRequests}.cpu") || Has($"{SpecField.ResourcesLimits}.cpu");
+        bool compacts = Has(SpecField.CompactionKeepMinutes) || Has(SpecField.CompactionKeepRevisions);
+        bool requiresCertificates =
+            spec.IsTrue(SpecField.TlsClientRequireClientCertificate) && !spec.IsTrue(SpecField.TlsClientAllowPlainText);
+        bool takesSnapshots = Has(SpecField.Snapshots) && !spec.IsTrue(SpecField.SnapshotsSuspend);
+        bool usesBucket = destinations.All(IsBucket) || IsBucket(spec.At(SpecField.SnapshotsCopyTo));
+        bool isEncrypted = destinations.All(each => each.At(DestinationField.Encryption) is not null);
         (bool IsSet, string Safeguard)[] safeguards =
         [
             (spec.Number(SpecField.Replicas) >= 3, "three members (spec.replicas)"),
             (isSpread, "a node for each member (spec.scheduling.nodeSpread: Required, which an affinity overrides)"),
-            (Has($"{SpecField.ResourcesLimits}.memory") &&
-                (Has($"{SpecField.ResourcesRequests}.cpu") || Has($"{SpecField.ResourcesLimits}.cpu")),
+            (Has($"{SpecField.ResourcesLimits}.memory") && hasCpu,
                 "a CPU request and a memory limit (spec.resources)"),
             (!RequestsLessMemoryThanItsLimit(spec),
                 "a memory request that equals the limit (spec.resources), against evictions"),
-            (Has(SpecField.CompactionKeepMinutes) || Has(SpecField.CompactionKeepRevisions),
-                "compaction (spec.compaction), unless a client compacts"),
-            (spec.IsTrue(SpecField.TlsClientRequireClientCertificate) &&
-                !spec.IsTrue(SpecField.TlsClientAllowPlainText),
+            (compacts, "compaction (spec.compaction), unless a client compacts"),
+            (requiresCertificates,
                 "client certificates (spec.tls.client.requireClientCertificate, without allowPlainText)"),
             (Has(SpecField.TlsPeer), "TLS between members (spec.tls.peer)"),
             (spec.IsTrue(SpecField.TlsProtection), "protection of the TLS settings (spec.tlsProtection)"),
             (spec.IsTrue(SpecField.AuthEnabled), "authentication (spec.auth.enabled)"),
             (spec.IsTrue(SpecField.NetworkPolicyEnabled), "a network policy (spec.networkPolicy.enabled)"),
-            (Has(SpecField.Snapshots) && !spec.IsTrue(SpecField.SnapshotsSuspend),
-                "a running snapshot schedule (spec.snapshots)"),
+            (takesSnapshots, "a running snapshot schedule (spec.snapshots)"),
             (Has(SpecField.Archive), "the archive (spec.archive)"),
-            (destinations.All(IsBucket) || IsBucket(spec.At(SpecField.SnapshotsCopyTo)),
-                "backups in a bucket, which outlast this Kubernetes cluster (each destination)"),
-            (destinations.All(each => each.At(DestinationField.Encryption) is not null),
-                "encrypted backups (encryption in each destination)"),
+            (usesBucket, "backups in a bucket, which outlast this Kubernetes cluster (each destination)"),
+            (isEncrypted, "encrypted backups (encryption in each destination)"),
             (spec.IsTrue(SpecField.DeletionProtection), "deletion protection (spec.deletionProtection)"),
         ];
         return safeguards.Where(each => !each.IsSet).Select(each => each.Safeguard);

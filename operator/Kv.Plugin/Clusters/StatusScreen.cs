@@ -18,25 +18,26 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
     public bool Write(JsonNode? pods, JsonNode? snapshots)
     {
         var present = new MemberPods(cluster, pods);
-        IReadOnlyList<Finding> findings = Diagnosis.Of(cluster, present, now);
-        bool isWell = !findings.Any(each => each.IsFault);
+        IReadOnlyList<Problem> problems = Diagnosis.Of(cluster, present, now);
+        bool isWell = !problems.Any(each => each.IsSerious);
         long members = Math.Max(cluster.Spec.Number(SpecField.Replicas) ?? 0, cluster.Members.Length);
-        bool isOutdated = findings.Any(Diagnosis.ShowsOutdatedStatus);
+        bool isOutdated = problems.Any(Diagnosis.ShowsOutdatedStatus);
         string phase = isOutdated ? "Unknown" : cluster.Status.At(StatusField.Phase)?.Text() ?? "Unknown";
+        Tone toneIfWell = Diagnosis.HasBackupWarning(cluster) ? Tone.Warning : Tone.Good;
         screen.Line(
             $"{cluster.Namespace}/{cluster.Name}: {phase}, {present.ReadyCount} of {members} ready",
-            !isWell ? Tone.Bad : Diagnosis.DoubtsBackups(cluster) ? Tone.Warning : Tone.Good);
+            isWell ? toneIfWell : Tone.Bad);
         bool isOldSource = cluster is { IsAsleep: true, IsReplaced: true };
         string doing = isOldSource ? cluster.HibernationNotice : cluster.Status.Text(StatusField.Message);
 
         // The status message of a ready cluster says that the cluster is healthy. That message is left out if the
         // status is outdated, or if the plugin has found a serious problem that the operator does not list.
         bool isContradicted = isOutdated || (!isWell && cluster.Says(ConditionTypes.Ready));
-        if (!isContradicted && findings.All(each => each.Message != doing))
+        if (!isContradicted && problems.All(each => each.Message != doing))
             screen.Line(doing);
-        if (isWell && Diagnosis.DoubtsBackups(cluster) && findings.Count > 0)
+        if (isWell && Diagnosis.HasBackupWarning(cluster) && problems.Count > 0)
             screen.Line("Do not rely on its backups before you have read the warnings below.", Tone.Warning);
-        WriteFindings(findings.Where(each => each.IsFault));
+        WriteProblems(problems.Where(each => each.IsSerious));
         screen.Line();
         WriteMembers(present);
         screen.Line();
@@ -46,7 +47,7 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         // During an outage, the list of missing production settings would only push the advice off the screen.
         if (!IsDown || cluster.IsStandby)
             WriteProductionGaps();
-        WriteFindings(findings.Where(each => !each.IsFault));
+        WriteProblems(problems.Where(each => !each.IsSerious));
         return isWell;
     }
 
@@ -54,23 +55,38 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
 
     private void WriteMembers(MemberPods pods) => screen.Table(
         ["MEMBER", "ROLE", "HEALTH", IsDown ? "INDEX" : "LAG", "SIZE", "POD", "NODE", "ZONE"],
-        cluster.Members.Select(member => (
-            new[]
-            {
-                member.Text(MemberField.Name), member.Text(MemberField.Role), HealthOf(member, pods),
-                IsDown ? Screen.Count(member.Number(MemberField.RaftIndex))
-                : member.Number(MemberField.Lag) is { } lag ? Screen.Count(lag) : member.IsTrue(MemberField.Healthy)
-                ? "none" : "-",
-                Screen.Bytes(member.Number(MemberField.DbSize)), pods.StateOf(member), member.Text(MemberField.Node),
-                member.Text(MemberField.Zone),
-            },
-            HealthOf(member, pods) is "ok" or "asleep" or "joining" or "leaving" ? Tone.Plain : Tone.Bad)));
+        cluster.Members.Select(member => RowOf(member, pods)));
+
+    private (string[] Cells, Tone Tone) RowOf(JsonNode member, MemberPods pods)
+    {
+        string health = HealthOf(member, pods);
+        bool isAsExpected = health is "ok" or "asleep" or "joining" or "leaving";
+        string[] cells =
+        [
+            member.Text(MemberField.Name), member.Text(MemberField.Role), health, ProgressOf(member),
+            Screen.Bytes(member.Number(MemberField.DbSize)), pods.StateOf(member),
+            member.Text(MemberField.Node), member.Text(MemberField.Zone),
+        ];
+        return (cells, isAsExpected ? Tone.Plain : Tone.Bad);
+    }
+
+    /// <summary>Describes how far a member lags behind the leader. While the cluster is unavailable, the result is the
+    /// member's Raft index instead, which shows which member has the most data.</summary>
+    private string ProgressOf(JsonNode member)
+    {
+        if (IsDown)
+            return Screen.Count(member.Number(MemberField.RaftIndex));
+        if (member.Number(MemberField.Lag) is { } lag)
+            return Screen.Count(lag);
+        return member.IsTrue(MemberField.Healthy) ? "none" : "-";
+    }
 
     public void WriteBackups(JsonNode? snapshots)
     {
         JsonNode? last = Array.Find(cluster.SnapshotsIn(snapshots), ClusterView.IsGood);
         string next = cluster.Status.Time(StatusField.SnapshotsNextRun) is { } due
-            ? $"; next in {Screen.Age(due - now)}" : "";
+            ? $"; next in {Screen.Age(due - now)}"
+            : "";
         screen.Fact("Snapshot", (snapshots, last) switch
         {
             (null, _) => "unknown, because the KvSnapshots cannot be read",
@@ -79,10 +95,12 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
                 $"{last.Text(SnapshotField.Revision)}{next}",
         });
         JsonNode? archive = cluster.Status.At(StatusField.Archive);
-        screen.Fact("Restorable", archive.At(TimelineField.Until) is not null
-            ? WindowOf(archive)
-            : cluster.Spec.At(SpecField.Archive) is null ? "only snapshots; spec.archive is not set"
-            : "not reported yet");
+        if (archive.At(TimelineField.Until) is not null)
+            screen.Fact("Restorable", WindowOf(archive));
+        else if (cluster.Spec.At(SpecField.Archive) is null)
+            screen.Fact("Restorable", "only snapshots; spec.archive is not set");
+        else
+            screen.Fact("Restorable", "not reported yet");
         foreach (JsonNode timeline in cluster.Status.Items(StatusField.ArchiveEarlierTimelines).Reverse())
             screen.Fact("", WindowOf(timeline));
         WriteOldVolumes();
@@ -90,8 +108,8 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
 
     public void WriteOldVolumes()
     {
-        foreach (var volumes in cluster.Status.Items(StatusField.OldVolumes)
-            .GroupBy(each => each.Number(OldVolumeField.Recovery)))
+        JsonNode[] oldVolumes = cluster.Status.Items(StatusField.OldVolumes);
+        foreach (var volumes in oldVolumes.GroupBy(each => each.Number(OldVolumeField.Recovery)))
         {
             string way = MayReturnTo(volumes.Key)
                 ? $" To return to them, run kubectl kv restore {cluster.Arguments} --old-volumes {volumes.Key}"
@@ -148,9 +166,8 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
 
         if (cluster.Members.Min(member => member.Time(MemberField.CheckedAt)) is not { } oldest)
             return;
-        string pending = string.Join(
-            ", ", cluster.Members.Where(each => each.Time(MemberField.CheckedAt) is null)
-                .Select(each => each.Text(MemberField.Name)));
+        IEnumerable<JsonNode> notChecked = cluster.Members.Where(each => each.Time(MemberField.CheckedAt) is null);
+        string pending = string.Join(", ", notChecked.Select(each => each.Text(MemberField.Name)));
         screen.Fact(
             "Data check",
             $"passed {Screen.Age(now - oldest)} ago{(pending.Length > 0 ? $"; not yet on {pending}" : "")}");
@@ -164,19 +181,19 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
             screen.Fact("", $"- {gap}");
     }
 
-    private void WriteFindings(IEnumerable<Finding> findings)
+    private void WriteProblems(IEnumerable<Problem> problems)
     {
-        foreach (Finding finding in findings)
+        foreach (Problem problem in problems)
         {
             screen.Line();
             screen.Line(
-                $"{(finding.IsFault ? "Fault" : "Warning")}: {finding.Reason}",
-                finding.IsFault ? Tone.Bad : Tone.Warning);
-            if (finding.Message.Length > 0)
-                screen.Line(finding.Message, indent: 2);
-            if (finding.Advice.Length > 0)
-                screen.Line($"What to do: {finding.Advice}", Tone.Strong, indent: 2);
-            if (finding.Command is { } command)
+                $"{(problem.IsSerious ? "Fault" : "Warning")}: {problem.Reason}",
+                problem.IsSerious ? Tone.Bad : Tone.Warning);
+            if (problem.Message.Length > 0)
+                screen.Line(problem.Message, indent: 2);
+            if (problem.Advice.Length > 0)
+                screen.Line($"What to do: {problem.Advice}", Tone.Strong, indent: 2);
+            if (problem.Command is { } command)
                 screen.Command(command);
         }
     }

@@ -33,7 +33,7 @@ internal static class AcceptCommand
         JsonNode[] pods = (await run.Kubectl.GetAsync("pods", $"-l{ClusterView.PodsOf(run.Name)}")).Items("items");
         JsonNode pod = Array.Find(pods, each => each.Name() == member) ?? throw new PluginException(
             $"{member} is not one of the members' pods [{string.Join(", ", pods.Select(each => each.Name()))}]");
-        if (pods.Any(each => each.Items("status.conditions").Any(IsReady)))
+        if (pods.Any(MemberPods.IsReady))
         {
             throw new PluginException(
                 $"{run.Name} serves, so it has a better copy. A damaged member repairs itself, or is replaced");
@@ -63,8 +63,6 @@ internal static class AcceptCommand
 
         run.Screen.Line($"{member} starts again. To follow it, run kubectl kv status {cluster.Arguments}", Tone.Good);
         return 0;
-
-        static bool IsReady(JsonNode state) => state.Text("type") == "Ready" && state.Text("status") == "True";
     }
 
     private static async Task<string> AcceptAsync(Invocation run, Kubectl always, JsonNode manifest)
@@ -125,11 +123,9 @@ internal static class AcceptCommand
         // These settings are passed as environment variables, because an image of an earlier release would refuse them
         // as flags.
         Set("KV_WAL_DIR", ValueOf("--wal-dir="));
-        if (Array.Find(cluster.Members, each => each.Text(MemberField.Name) == member.Name())
-            .Text(MemberField.Id) is { Length: > 0 } id)
-        {
-            Set("KV_IDS", $"{cluster.Status.Text(StatusField.ClusterId)}/{id}");
-        }
+        JsonNode? status = Array.Find(cluster.Members, each => each.Text(MemberField.Name) == member.Name());
+        if (status.Text(MemberField.Id) is { Length: > 0 } id)
+            Set("KV_IDS", $"{cluster.Id}/{id}");
 
         foreach (string field in (string[])["startupProbe", "livenessProbe", "readinessProbe", "ports"])
             node.Remove(field);

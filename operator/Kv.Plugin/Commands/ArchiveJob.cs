@@ -239,8 +239,11 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
             $"job/{name}", ["pods", $"--selector=job-name={name}"], list => list.Items("items").All(HasEnded));
         return pods.Items("items").FirstOrDefault();
 
-        static bool HasEnded(JsonNode pod) =>
-            EndOf(pod) is not null || pod.Text("status.phase") is "Succeeded" or "Failed" || WasTakenAway(pod);
+        static bool HasEnded(JsonNode pod)
+        {
+            bool isFinished = pod.Text("status.phase") is "Succeeded" or "Failed";
+            return isFinished || EndOf(pod) is not null || WasTakenAway(pod);
+        }
     }
 
     private static JsonNode? EndOf(JsonNode pod) => pod.Items("status.containerStatuses")

@@ -91,7 +91,8 @@ internal sealed class CommandTree
 
     private async Task<IEnumerable<string>> NamesAsync(ParseResult parsed, string[] before)
     {
-        if (before[^1] is "-n" or "--namespace" or "--context" or "--kubeconfig" or "--as")
+        string[] flagsWithOtherValues = ["-n", "--namespace", "--context", "--kubeconfig", "--as"];
+        if (flagsWithOtherValues.Contains(before[^1]))
             return [];
         Kubectl kubectl = new Invocation(parsed, _interrupted).Kubectl;
         string? name = parsed.CommandResult.Tokens.Count > 0 ? parsed.CommandResult.Tokens[0].Value : null;
@@ -104,7 +105,9 @@ internal sealed class CommandTree
                 .Select(each => each.Name());
         }
 
-        return before[^1] is "--member" or "--survivor" || parsed.CommandResult.Command.Name == "move-leader"
+        bool wantsMember =
+            before[^1] is "--member" or "--survivor" || parsed.CommandResult.Command.Name == "move-leader";
+        return wantsMember
             ? items.Where(each => each.Name() == name).SelectMany(each => each.Items(ClusterField.Members))
                 .Select(member => member.Text(MemberField.Name))
             : [];

@@ -24,7 +24,8 @@ internal static class HistoryCommand
 
     private static async Task<int> RunAsync(Invocation run)
     {
-        if ((run.Of(Key) is null) == (run.Of(Prefix) is null) || run.Of(Key) is "" || run.Of(Prefix) is "")
+        string[] selections = [.. new[] { run.Of(Key), run.Of(Prefix) }.OfType<string>()];
+        if (selections.Length != 1 || selections[0] == "")
             throw new PluginException("name either a key with --of, or a --prefix");
         string[] flags =
         [

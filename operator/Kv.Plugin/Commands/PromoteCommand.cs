@@ -59,8 +59,8 @@ internal static class PromoteCommand
         ClusterView promoted = await change.ReadAsync();
         if (promoted.Says(ConditionTypes.SourceNotified))
         {
-            screen.Line(
-                promoted.Condition(ConditionTypes.SourceNotified).Text("message")); // It says if the mark only warns.
+            // The operator's message says whether the notice stops the old source, or only warns it.
+            screen.Line(promoted.Condition(ConditionTypes.SourceNotified).Text("message"));
         }
         else
         {

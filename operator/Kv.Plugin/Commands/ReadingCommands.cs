@@ -13,7 +13,7 @@ namespace Kv.Plugin.Commands;
 /// <summary>The commands that only read, so that the rights of a viewer are enough for them.</summary>
 internal static class ReadingCommands
 {
-    private const int ExitFault = 2;
+    private const int ExitSeriousProblem = 2;
 
     private static readonly Option<string?> File = Invocation.Text("--output", "the file to write");
 
@@ -46,7 +46,7 @@ internal static class ReadingCommands
 
         // The pods are read after the status, because only newer information can show that the status is out of date.
         JsonNode? pods = await kubectl.FindAsync("pods", $"--selector={ClusterView.PodsOf(name)}");
-        return status.Write(pods, await snapshots) ? 0 : ExitFault;
+        return status.Write(pods, await snapshots) ? 0 : ExitSeriousProblem;
     }
 
     private static async Task<int> BackupsAsync(Invocation run)
@@ -60,7 +60,7 @@ internal static class ReadingCommands
             throw new PluginException($"found neither a KvCluster {run.Name} nor snapshots of one");
         DateTimeOffset now = DateTimeOffset.UtcNow;
         new StatusScreen(run.Screen, cluster, now).WriteBackups(list);
-        foreach (Finding missing in OldKeys.Find(cluster))
+        foreach (Problem missing in OldKeys.Find(cluster))
             run.Screen.Line($"{missing.Message} {missing.Advice}", Tone.Warning);
         if (snapshots.Length == 0)
             return 0;
@@ -70,7 +70,8 @@ internal static class ReadingCommands
             snapshots.Select(each => (
                 new[]
                 {
-                    each.Name(), each.Text(SnapshotField.Phase) + (OldKeys.Lock(cluster, each) ? ",NoKey" : ""),
+                    each.Name(),
+                    each.Text(SnapshotField.Phase) + (OldKeys.AreAllMissing(cluster, each) ? ",NoKey" : ""),
                     Screen.Age(now - (each.Time(SnapshotField.CompletedAt) ?? each.Time("metadata.creationTimestamp"))),
                     each.Text(SnapshotField.Revision), Screen.Bytes(each.Number(SnapshotField.Size)),
                     each.Text(ClusterView.IsGood(each) ? SnapshotField.Location : SnapshotField.Message),

@@ -128,12 +128,9 @@ internal static class RecoveryCommands
         JsonObject source = moment is null
             ? JsonPaths.Nest(SourceField.Name, snapshot.Name())
             : JsonPaths.Nest(SourceField.Archive, moment.Of(cluster));
-        if ((snapshot.At(SnapshotField.Destination) ?? cluster.ArchiveDestination)
-            .At(DestinationField.Encryption) is not null)
-        {
+        JsonNode? destination = snapshot.At(SnapshotField.Destination) ?? cluster.ArchiveDestination;
+        if (destination.At(DestinationField.Encryption) is not null)
             source[SourceField.IdentitySecret] = cluster.IdentitySecret;
-        }
-
         if (asOf is not null)
             source[SourceField.BucketAsOf] = asOf;
         if (run.Of(NewRevision) is { } revision)

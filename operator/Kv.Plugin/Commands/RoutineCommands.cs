@@ -56,8 +56,8 @@ internal static class RoutineCommands
         });
         JsonNode done = await run.Change.FollowAsync(
             $"{ClusterView.Snapshots}/{name}",
-            each =>
-                each.Text(SnapshotField.Phase) is SnapshotPhases.Done or SnapshotPhases.Failed, SnapshotField.Message);
+            each => each.Text(SnapshotField.Phase) is SnapshotPhases.Done or SnapshotPhases.Failed,
+            SnapshotField.Message);
         string outcome = done.Text(SnapshotField.Phase) == SnapshotPhases.Done ? "is not verified" : "has failed";
         if (!ClusterView.IsGood(done))
             throw new PluginException($"the snapshot {name} {outcome}: {done.Text(SnapshotField.Message)}");
@@ -72,8 +72,11 @@ internal static class RoutineCommands
     {
         string member = run.Of(Leader)!;
         ClusterView cluster = WithMembers(await run.Change.ReadUnpausedAsync());
-        string[] healthy = [.. cluster.Members.Where(each => each.IsTrue(MemberField.Healthy))
-            .Select(each => each.Text(MemberField.Name))];
+        string[] healthy =
+        [
+            .. cluster.Members.Where(each => each.IsTrue(MemberField.Healthy))
+                .Select(each => each.Text(MemberField.Name)),
+        ];
         if (!healthy.Contains(member))
             throw new PluginException($"{member} is not one of the healthy voters [{string.Join(", ", healthy)}]");
         await run.Change.AnnotateAsync(Names.MoveLeader, member);

@@ -21,18 +21,8 @@ internal sealed class Screen(TextWriter output, TextReader input, int width, boo
     private const int LabelWidth = 12;
     private const int WidthMin = 40;
 
-    public static Screen OfConsole()
-    {
-        bool isTerminal = !Console.IsOutputRedirected;
-        int width = int.TryParse(Environment.GetEnvironmentVariable("COLUMNS"), out int columns) ? columns
-            : isTerminal && Console.WindowWidth > 0 ? Console.WindowWidth : int.MaxValue;
-
-        // On Windows, only Windows Terminal, which sets WT_SESSION, understands color codes without further setup.
-        bool hasColor = isTerminal && Environment.GetEnvironmentVariable("NO_COLOR") is null or "" &&
-            Environment.GetEnvironmentVariable("TERM") != "dumb" &&
-            (!OperatingSystem.IsWindows() || Environment.GetEnvironmentVariable("WT_SESSION") is not null);
-        return new Screen(Console.Out, Console.In, Math.Max(width, WidthMin), hasColor);
-    }
+    public static Screen OfConsole() =>
+        new(Console.Out, Console.In, Math.Max(ReadConsoleWidth(), WidthMin), ConsoleShowsColor());
 
     public void Line(string text = "", Tone tone = Tone.Plain, int indent = 0)
     {
@@ -144,6 +134,24 @@ internal sealed class Screen(TextWriter output, TextReader input, int width, boo
         }
 
         yield return rest;
+    }
+
+    private static int ReadConsoleWidth()
+    {
+        if (int.TryParse(Environment.GetEnvironmentVariable("COLUMNS"), out int columns))
+            return columns;
+        bool hasWidth = !Console.IsOutputRedirected && Console.WindowWidth > 0;
+        return hasWidth ? Console.WindowWidth : int.MaxValue;
+    }
+
+    private static bool ConsoleShowsColor()
+    {
+        bool isTurnedOff = !string.IsNullOrEmpty(Environment.GetEnvironmentVariable("NO_COLOR"));
+        if (Console.IsOutputRedirected || isTurnedOff || Environment.GetEnvironmentVariable("TERM") == "dumb")
+            return false;
+
+        // On Windows, only Windows Terminal, which sets WT_SESSION, understands color codes without further setup.
+        return !OperatingSystem.IsWindows() || Environment.GetEnvironmentVariable("WT_SESSION") is not null;
     }
 
     private string Paint(string text, Tone tone) =>

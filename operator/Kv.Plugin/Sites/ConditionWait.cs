@@ -60,16 +60,18 @@ internal static class ConditionWait
         }
     }
 
-    private static TimeSpan PatienceFor(string reason) => reason switch
+    /// <summary>Returns how long the command keeps waiting while a condition has the same reason.</summary>
+    private static TimeSpan PatienceFor(string reason)
     {
         // These states last as long as it takes to copy the data, so the wait has no limit of its own.
-        Reasons.Starting or Reasons.CatchingUp or Reasons.Behind => TimeSpan.MaxValue,
+        if (reason is Reasons.Starting or Reasons.CatchingUp or Reasons.Behind)
+            return TimeSpan.MaxValue;
 
         // In these states, a pod may be waiting for its image or for a new node.
-        Reasons.PodNotRunning or Reasons.MemberUntried or Reasons.ArchiveUntried or Reasons.NoData or NoStatus =>
-            TimeSpan.FromMinutes(5),
-        _ => TimeSpan.FromMinutes(1),
-    };
+        string[] awaitingPod =
+            [Reasons.PodNotRunning, Reasons.MemberUntried, Reasons.ArchiveUntried, Reasons.NoData, NoStatus];
+        return TimeSpan.FromMinutes(awaitingPod.Contains(reason) ? 5 : 1);
+    }
 
     private static JsonNode? FirstUnmet(ClusterView cluster, params string[] types)
     {

@@ -66,7 +66,9 @@ internal sealed class SecretCopies(SiteReader sites, ClusterView source, string 
         // The source's credentials are copied only under their original name or under the spare name. A Secret that a
         // person has chosen for this site is never filled with them.
         string spare = $"{name}-source-credentials";
-        ObjectCopy copy = given is null && original != "" && (wanted == original || wanted == spare)
+        bool hasNameOfCopy = wanted == original || wanted == spare;
+        bool mayCopy = given is null && original != "" && hasNameOfCopy;
+        ObjectCopy copy = mayCopy
             ? await CompareAsync(original, wanted, mayRename ? spare : wanted, Credentials)
             : await sites.CompareAsync(Secret, original: null, wanted, Credentials);
         store![StoreField.CredentialsSecret] = copy.Name;

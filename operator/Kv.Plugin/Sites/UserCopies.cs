@@ -17,9 +17,8 @@ internal sealed record UserCopies(IReadOnlyList<ObjectCopy> Copies, IReadOnlyLis
 
     public static async Task<UserCopies> ListAsync(SiteReader sites, string source, string standby)
     {
-        JsonNode[] originals =
-            [.. (await ReadAsync(sites.From))
-                .Where(each => each.Text(UserField.Cluster) == source && !IsRefused(each))];
+        JsonNode[] atSource = await ReadAsync(sites.From);
+        JsonNode[] originals = [.. atSource.Where(each => each.Text(UserField.Cluster) == source && !IsRefused(each))];
         JsonNode[] inNamespace = await ReadAsync(sites.To);
         JsonNode[] present = [.. inNamespace.Where(each => each.Text(UserField.Cluster) == standby)];
         List<ObjectCopy> copies = [];
@@ -31,10 +30,7 @@ internal sealed record UserCopies(IReadOnlyList<ObjectCopy> Copies, IReadOnlyLis
             if (await ComparePasswordAsync(sites, original, match ?? manifest) is { } password)
                 copies.Add(password);
 
-            CopyState state = match is null ? CopyState.ToCreate
-                : JsonNode.DeepEquals(match.At(UserField.Permissions), original.At(UserField.Permissions))
-                ? CopyState.Exists
-                : CopyState.Differs;
+            CopyState state = Compare(original, match);
             string purpose = $"the permissions of {UsernameOf(original)}";
             copies.Add(new ObjectCopy(Kind, (match ?? manifest).Name(), state, purpose) { Manifest = manifest });
         }
@@ -51,9 +47,20 @@ internal sealed record UserCopies(IReadOnlyList<ObjectCopy> Copies, IReadOnlyLis
 
     /// <summary>Whether the source's operator has refused a KvUser and never created the user. Such a KvUser is not
     /// copied, because the copy would make the two sites differ.</summary>
-    private static bool IsRefused(JsonNode user) =>
-        user.At(UserField.CreatedUsername) is null &&
-        user.Text(UserField.Phase) is not ("" or UserPhases.Pending or UserPhases.Ready);
+    private static bool IsRefused(JsonNode user)
+    {
+        bool wasCreated = user.At(UserField.CreatedUsername) is not null;
+        bool isAcceptable = user.Text(UserField.Phase) is "" or UserPhases.Pending or UserPhases.Ready;
+        return !wasCreated && !isAcceptable;
+    }
+
+    private static CopyState Compare(JsonNode original, JsonNode? atStandby)
+    {
+        if (atStandby is null)
+            return CopyState.ToCreate;
+        bool isSame = JsonNode.DeepEquals(atStandby.At(UserField.Permissions), original.At(UserField.Permissions));
+        return isSame ? CopyState.Exists : CopyState.Differs;
+    }
 
     private static string UsernameOf(JsonNode user) => user.At(UserField.Username)?.Text() ?? user.Name();
 

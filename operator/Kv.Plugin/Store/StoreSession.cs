@@ -39,14 +39,8 @@ internal sealed class StoreSession(ForwardedPort port, Credentials credentials, 
         if (cluster.IsAsleep)
             throw new PluginException(cluster.HibernationNotice);
         Credentials credentials = await Credentials.FindAsync(kubectl, cluster, secret);
-        JsonNode pod = (await listing).Items("items")
-            .Where(each => each.Text("status.phase") == "Running" && (member ?? each.Name()) == each.Name())
-            .OrderBy(each => each.At("metadata.deletionTimestamp") is not null)
-            .ThenBy(each => !each.Items("status.conditions").Any(
-                condition => condition.Text("type") == "Ready" && condition.Text("status") == "True"))
-            .ThenBy(each => each.Name() != cluster.Status.Text(StatusField.Leader)).FirstOrDefault() ??
-            throw new PluginException(
-                $"{member ?? name} has no running pod that you may list. Run kubectl kv status {cluster.Arguments}");
+        JsonNode pod = ChoosePod((await listing).Items("items"), cluster, member) ?? throw new PluginException(
+            $"{member ?? name} has no running pod that you may list. Run kubectl kv status {cluster.Arguments}");
 
         // The port is forwarded to localhost, so verify the certificate against the member's advertised host name,
         // which the certificates of all issuers contain.
@@ -93,6 +87,16 @@ internal sealed class StoreSession(ForwardedPort port, Credentials credentials, 
         _channel?.Dispose();
         port.Dispose();
     }
+
+    /// <summary>Chooses among the running pods, and returns null if none runs. A pod that is not being deleted is
+    /// preferred, then a ready pod, and then the leader's pod.</summary>
+    private static JsonNode? ChoosePod(JsonNode[] pods, ClusterView cluster, string? member) => pods
+        .Where(pod => pod.Text("status.phase") == "Running")
+        .Where(pod => member is null || pod.Name() == member)
+        .OrderBy(pod => pod.At("metadata.deletionTimestamp") is not null)
+        .ThenBy(pod => !MemberPods.IsReady(pod))
+        .ThenBy(pod => pod.Name() != cluster.Status.Text(StatusField.Leader))
+        .FirstOrDefault();
 
     private static int RefuseOffline(IReadOnlyList<string> arguments, TextWriter output, TextWriter error)
     {

@@ -37,7 +37,7 @@ internal static class TroubleshootingTables
             .Select(names => Row(string.Join(", ", names), names.Key));
     }
 
-    private static string NameOf(ConditionAdvice condition) => condition.IsFault
+    private static string NameOf(ConditionAdvice condition) => condition.IsSerious
         ? $"A reason of `{condition.Type}`"
         : $"`{condition.Type}={condition.Status}`";
 

@@ -17,10 +17,10 @@ public sealed class StalledRetentionTests
               "conditions": [{ "type": "ArchiveReady", "status": "True", "reason": "{{reason}}" }] } }
             """)!);
 
-        IReadOnlyList<Finding> findings = Diagnosis.Of(cluster, new MemberPods(cluster, null), default);
+        IReadOnlyList<Problem> problems = Diagnosis.Of(cluster, new MemberPods(cluster, null), default);
 
-        Assert.Equal(warnings, findings.Count);
-        Assert.DoesNotContain(findings, each => each.IsFault);
-        Assert.False(Diagnosis.DoubtsBackups(cluster));
+        Assert.Equal(warnings, problems.Count);
+        Assert.DoesNotContain(problems, each => each.IsSerious);
+        Assert.False(Diagnosis.HasBackupWarning(cluster));
     }
 }
