@@ -29,16 +29,16 @@ internal sealed class ClusterMetrics
         Observe(meter, "kvcluster_release_info", "Always 1. The label is the lowest release among the members.", each =>
             each.Status.Release is { } release ? [Sample(each, 1, ("release", release))] : []);
         Observe(meter, "kvcluster_ready", "1 if the cluster's Ready condition is true, otherwise 0.", each =>
-            [Sample(each, IsTrue(each, "Ready") ? 1 : 0)]);
+            [Sample(each, IsTrue(each, ConditionTypes.Ready) ? 1 : 0)]);
         Observe(meter, "kvcluster_condition", "1 if the condition is true, otherwise 0, by condition type.", each =>
             ConditionsOf(each).Select(condition =>
                 Sample(each, condition.Status == "True" ? 1 : 0, ("type", condition.Type))));
         Observe(meter, "kvcluster_degraded", "1 while the cluster is degraded, by reason.", each =>
-            ConditionsOf(each).Where(condition => condition is { Type: "Degraded", Status: "True" })
+            ConditionsOf(each).Where(condition => condition is { Type: ConditionTypes.Degraded, Status: "True" })
                 .Select(condition => Sample(each, 1, ("reason", condition.Reason))));
         Observe(meter, "kvcluster_unavailable", "1 while the cluster has no quorum, by reason.", each =>
             ConditionsOf(each)
-                .Where(condition => condition is { Type: "Available", Status: "False" })
+                .Where(condition => condition is { Type: ConditionTypes.Available, Status: "False" })
                 .Where(condition => condition.Reason is not (Conditions.Hibernated or Conditions.Standby))
                 .Select(condition => Sample(each, 1, ("reason", condition.Reason))));
         Observe(
@@ -85,7 +85,7 @@ internal sealed class ClusterMetrics
             "Unix time at which a standby last had its source's hash.",
             standby => standby.VerifiedAt);
         Observe(meter, "kvcluster_standby_following", "1 if a standby keeps up, otherwise 0, by reason.", each =>
-            ConditionsOf(each).Where(condition => condition.Type == "Following")
+            ConditionsOf(each).Where(condition => condition.Type == ConditionTypes.Following)
                 .Select(condition => Sample(each, condition.Status == "True" ? 1 : 0, ("reason", condition.Reason))));
     }
 

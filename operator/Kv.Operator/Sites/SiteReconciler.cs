@@ -132,11 +132,11 @@ public sealed class SiteReconciler(
         }
         catch (KubernetesException exception) when (exception.IsRefusal)
         {
-            return Assessment.Problem("NotAllowed", exception.Status.Message ?? exception.Message);
+            return Assessment.Problem(Reasons.NotAllowed, exception.Status.Message ?? exception.Message);
         }
         catch (BlockedException exception)
         {
-            return Assessment.Problem("NotAllowed", exception.Message);
+            return Assessment.Problem(Reasons.NotAllowed, exception.Message);
         }
     }
 

@@ -84,7 +84,7 @@ internal sealed class ClusterRow(V1KvCluster cluster, IReadOnlyList<V1KvSnapshot
         {
             if (ClusterStates.ConditionOf(cluster, type) is not { } condition || condition.Status != status)
                 continue;
-            bool isExpected = condition.Reason is "NoneYet" or "Starting" or "Suspended";
+            bool isExpected = condition.Reason is Reasons.NoneYet or Reasons.Starting or Reasons.Suspended;
             if (!isExpected)
                 yield return (label, condition.Message);
         }

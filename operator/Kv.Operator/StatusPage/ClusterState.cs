@@ -30,22 +30,23 @@ public static class ClusterStates
             return ClusterState.Working;
 
         bool isUnavailableOnPurpose =
-            ConditionOf(cluster, "Available")?.Reason is "Forming" or "Hibernated" or "Standby";
-        if (HasCondition(cluster, "Available", "False") && !isUnavailableOnPurpose)
+            ConditionOf(cluster, ConditionTypes.Available)?.Reason is Reasons.Forming or Reasons.Hibernated
+            or Reasons.Standby;
+        if (HasCondition(cluster, ConditionTypes.Available, "False") && !isUnavailableOnPurpose)
             return ClusterState.Down;
-        if (ConditionOf(cluster, "Degraded")?.Reason == "StoreFull")
+        if (ConditionOf(cluster, ConditionTypes.Degraded)?.Reason == Reasons.StoreFull)
             return ClusterState.Full;
-        if (HasCondition(cluster, "SpecValid", "False"))
+        if (HasCondition(cluster, ConditionTypes.SpecValid, "False"))
             return ClusterState.Invalid;
-        if (HasCondition(cluster, "Degraded", "True"))
+        if (HasCondition(cluster, ConditionTypes.Degraded, "True"))
             return ClusterState.Degraded;
-        if (HasCondition(cluster, "Paused", "True"))
+        if (HasCondition(cluster, ConditionTypes.Paused, "True"))
             return ClusterState.Paused;
-        if (HasCondition(cluster, "Hibernated", "True"))
+        if (HasCondition(cluster, ConditionTypes.Hibernated, "True"))
             return ClusterState.Hibernated;
-        if (cluster.Status.Phase == "Standby")
+        if (cluster.Status.Phase == ClusterPhases.Standby)
             return StandbyProblemOf(cluster) is null ? ClusterState.Standby : ClusterState.Degraded;
-        return HasCondition(cluster, "Ready", "True") ? ClusterState.Healthy : ClusterState.Working;
+        return HasCondition(cluster, ConditionTypes.Ready, "True") ? ClusterState.Healthy : ClusterState.Working;
     }
 
     public static string TextOf(ClusterState state) => state switch
@@ -69,9 +70,10 @@ public static class ClusterStates
     /// the cluster is in any other state.</summary>
     public static V1Condition? CauseOf(V1KvCluster cluster) => Of(cluster) switch
     {
-        ClusterState.Down => ConditionOf(cluster, "Available"),
-        ClusterState.Invalid => ConditionOf(cluster, "SpecValid"),
-        ClusterState.Full or ClusterState.Degraded => StandbyProblemOf(cluster) ?? ConditionOf(cluster, "Degraded"),
+        ClusterState.Down => ConditionOf(cluster, ConditionTypes.Available),
+        ClusterState.Invalid => ConditionOf(cluster, ConditionTypes.SpecValid),
+        ClusterState.Full or ClusterState.Degraded =>
+            StandbyProblemOf(cluster) ?? ConditionOf(cluster, ConditionTypes.Degraded),
         _ => null,
     };
 
@@ -81,7 +83,8 @@ public static class ClusterStates
     /// <summary>Returns the condition that says that a standby does not follow its source or cannot be promoted, or
     /// null if neither is the case.</summary>
     private static V1Condition? StandbyProblemOf(V1KvCluster standby) => standby.Status.Conditions?
-        .FirstOrDefault(condition => condition is { Type: "Following" or "Promotable", Status: "False" });
+        .FirstOrDefault(
+            condition => condition is { Type: ConditionTypes.Following or ConditionTypes.Promotable, Status: "False" });
 
     private static bool HasCondition(V1KvCluster cluster, string type, string status) =>
         ConditionOf(cluster, type)?.Status == status;

@@ -23,14 +23,6 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
     private const string PrivateKey = "tls.key";
     private const string IssuedAt = "kvoperator.io/issued-at";
 
-    /// <summary>Annotation with the data key that holds the password, so that the password survives a rename of that
-    /// key in spec.secret.keys.</summary>
-    private const string PasswordKey = "kvoperator.io/password-key";
-
-    /// <summary>Annotation with the namespace in which the operator wrote the Secret. It distinguishes a backup tool's
-    /// copy from a Secret that was written here for a KvUser of another namespace.</summary>
-    private const string WrittenIn = "kvoperator.io/written-in";
-
     private static readonly string[] UsualKeys =
         ["endpoints", "hosts", "username", Password, "ca.crt", Certificate, PrivateKey];
 
@@ -103,7 +95,7 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
                 "Delete it, or create the KvUser with another spec.secret.name.");
         }
 
-        _hadPassword = found?.GetAnnotation(PasswordKey) is not null;
+        _hadPassword = found?.GetAnnotation(Names.PasswordKey) is not null;
         bool isDated = DateTimeOffset.TryParse(
             found?.GetAnnotation(IssuedAt), CultureInfo.InvariantCulture, out DateTimeOffset issuedAt);
         bool isTooOld = !isDated || now - issuedAt >= DurationText.Parse(user.Spec.RenewAfter);
@@ -112,7 +104,7 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
         bool IsRenewalDue(string request) =>
             isTooOld || (user.GetAnnotation(request) is { } asked && asked != found!.GetAnnotation(request));
 
-        string oldPassword = found.Text(found?.GetAnnotation(PasswordKey) ?? KeyOf(Password));
+        string oldPassword = found.Text(found?.GetAnnotation(Names.PasswordKey) ?? KeyOf(Password));
         string? password = null;
         if (HasPassword)
         {
@@ -155,7 +147,7 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
     /// KvUser with the same name in another namespace. Returns whether the Secret was changed.</summary>
     private static bool TryTakeCopy(V1Secret secret, V1KvUser user)
     {
-        bool isCopy = secret.GetAnnotation(WrittenIn) is { } home
+        bool isCopy = secret.GetAnnotation(Names.WrittenIn) is { } home
             ? home != secret.Namespace()
             : secret.GetLabel(Names.VeleroRestore) is not null;
         if (!isCopy || BelongsTo(secret, user))
@@ -217,14 +209,14 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
             secret.Data = data;
 
         secret.SetAnnotation(Names.User, IdOf(user));
-        secret.SetAnnotation(WrittenIn, NamespaceOf(user));
+        secret.SetAnnotation(Names.WrittenIn, NamespaceOf(user));
         secret.SetAnnotation(IssuedAt, issuedAt.UtcDateTime.ToString("s", CultureInfo.InvariantCulture) + "Z");
         foreach (string request in RenewalAnnotations.Where(each => user.GetAnnotation(each) is not null))
             secret.SetAnnotation(request, user.GetAnnotation(request));
         if (HasPassword)
-            secret.SetAnnotation(PasswordKey, KeyOf(Password));
+            secret.SetAnnotation(Names.PasswordKey, KeyOf(Password));
         else
-            secret.Metadata.Annotations!.Remove(PasswordKey);
+            secret.Metadata.Annotations!.Remove(Names.PasswordKey);
         if (NamespaceOf(user) == user.Namespace() && !secret.IsOwnedBy(user))
             secret.Metadata.OwnerReferences = [user.MakeOwnerReference()];
         return secret;

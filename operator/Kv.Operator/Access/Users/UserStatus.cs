@@ -12,8 +12,8 @@ namespace Kv.Operator.Access.Users;
 /// published as a warning event.</summary>
 public sealed class UserStatus(IKubernetesClient client, ISnapshotEvents events, TimeProvider clock)
 {
-    public const string Ready = "Ready";
-    public const string Pending = "Pending";
+    public const string Ready = UserPhases.Ready;
+    public const string Pending = UserPhases.Pending;
 
     public static string DescribeRefusal(KubernetesException refused) =>
         $"The API server rejected a request for the Secret: {refused.Status.Message}";

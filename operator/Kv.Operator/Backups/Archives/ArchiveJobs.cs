@@ -20,7 +20,7 @@ namespace Kv.Operator.Backups.Archives;
 /// it ran.</summary>
 internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
 {
-    public const string ConditionType = "ArchiveVerified";
+    public const string ConditionType = ConditionTypes.ArchiveVerified;
 
     private static readonly TimeSpan LeastDeadline = TimeSpan.FromHours(12);
     private static readonly TimeSpan RetryAfter = TimeSpan.FromHours(1);

@@ -26,7 +26,7 @@ public sealed class ArchiveReconciler(
     OperatorDefaults defaults,
     TimeProvider clock)
 {
-    public const string ConditionType = "ArchiveReady";
+    public const string ConditionType = ConditionTypes.ArchiveReady;
 
     private const string Restorable = "The cluster can be restored to any moment that status.archive shows.";
     private const string PredecessorContinues = "goes on with the old settings, and the old retention.";
@@ -100,7 +100,7 @@ public sealed class ArchiveReconciler(
         await _pods.RetirePredecessorAsync(kept, report, cancellationToken);
         bool isHandingOver = kept is { Predecessor: not null, Problem: null };
         if (isHandingOver && report is { Problem: { } cause, HasWritten: not true })
-            kept = kept with { Problem = Assessment.Problem("Behind", $"The archiver reports: {cause}.") };
+            kept = kept with { Problem = Assessment.Problem(Reasons.Behind, $"The archiver reports: {cause}.") };
         var keys = new ArchiveKeys(
             await DestinationState.ReadAsync(client, ArchiverPod.FolderOf(layout), cancellationToken),
             await BackupKeys.ReadAsync(client, @namespace, layout.ArchiveIdentitySecret, cancellationToken));
@@ -196,7 +196,7 @@ public sealed class ArchiveReconciler(
     private TimeSpan PollDelayOf(ClusterLayout layout, KeptPod kept, Assessment assessment)
     {
         bool isHandingOver = kept is { Current: not null, Predecessor: not null, Problem: null };
-        bool isStarting = assessment.Reason == "Starting" && !layout.IsAsleep;
+        bool isStarting = assessment.Reason == Reasons.Starting && !layout.IsAsleep;
         if (isStarting || isHandingOver)
             return WhileStarting;
         return assessment.IsTrue ? defaults.Pace.BetweenPolls(Heartbeat) : Heartbeat;
@@ -249,18 +249,18 @@ public sealed class ArchiveReconciler(
         if (status.ReportedSettings != keys.Target.Hash)
         {
             return Assessment.Unknown(
-                "Starting", "No archiver has reported since its settings or credentials changed.");
+                Reasons.Starting, "No archiver has reported since its settings or credentials changed.");
         }
 
         if (keys.IsMismatch)
         {
             return Assessment.True(
-                "Archiving", $"The log is archived, but a restore would fail. {keys.Secret.Mismatch}");
+                Reasons.Archiving, $"The log is archived, but a restore would fail. {keys.Secret.Mismatch}");
         }
 
         message += keys.Secret.Describe(status.OldKeys);
         return stall is null
-            ? Assessment.True("Archiving", message)
+            ? Assessment.True(Reasons.Archiving, message)
             : Assessment.True(RetentionStall.Reason, $"{stall.Describe()} {message}");
     }
 
@@ -345,21 +345,21 @@ public sealed class ArchiveReconciler(
             return reported;
         return report switch
         {
-            { Until: null, Problem: { } cause } => NotReady("Behind", $"The archiver reports: {cause}"),
-            { Until: null } => NotReady("Starting", "The archiver reads the archive, or takes a snapshot."),
-            null when until is null => NotReady("Starting", "The archiver has not answered on port 2381."),
-            null when !isRecent => NotReady("Behind", "The archiver does not answer on port 2381."),
+            { Until: null, Problem: { } cause } => NotReady(Reasons.Behind, $"The archiver reports: {cause}"),
+            { Until: null } => NotReady(Reasons.Starting, "The archiver reads the archive, or takes a snapshot."),
+            null when until is null => NotReady(Reasons.Starting, "The archiver has not answered on port 2381."),
+            null when !isRecent => NotReady(Reasons.Behind, "The archiver does not answer on port 2381."),
             { } when report.ClusterId != cluster.Status?.ClusterId =>
-                NotReady("Starting", "The cluster is being restored."),
-            { Problem: { } cause } when !isRecent => NotReady("Behind", $"The archiver reports: {cause}"),
+                NotReady(Reasons.Starting, "The cluster is being restored."),
+            { Problem: { } cause } when !isRecent => NotReady(Reasons.Behind, $"The archiver reports: {cause}"),
             { ClockProblem: { } cause } => NotReady("ClocksDiffer", $"Correct the clocks: {cause}."),
             { } when until > clock.GetUtcNow().UtcDateTime + UsualReportInterval =>
                 NotReady("ClocksDiffer", "That is in the future by the operator's clock."),
-            { } when !isRecent => NotReady("Behind", "The archiver is catching up, or waits for an answer."),
+            { } when !isRecent => NotReady(Reasons.Behind, "The archiver is catching up, or waits for an answer."),
             { UpkeepProblem: { } cause } =>
                 Assessment.False("UpkeepFailing", $"The log is archived, but snapshots or retention fail: {cause}"),
-            { Problem: { } cause } => Assessment.True("Archiving", $"{Restorable} The archiver reports: {cause}"),
-            _ => Assessment.True("Archiving", Restorable),
+            { Problem: { } cause } => Assessment.True(Reasons.Archiving, $"{Restorable} The archiver reports: {cause}"),
+            _ => Assessment.True(Reasons.Archiving, Restorable),
         };
     }
 

@@ -16,7 +16,7 @@ namespace Kv.Operator.Backups.Archives;
 public static class ArchiverPod
 {
     /// <summary>Pod label whose value is the name of the cluster.</summary>
-    public const string Label = "kvoperator.io/archiver";
+    public const string Label = Names.Archiver;
 
     public const string Container = "archiver";
 

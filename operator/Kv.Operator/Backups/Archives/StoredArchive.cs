@@ -42,7 +42,7 @@ internal sealed record StoredArchive(ArchiveHealth Health, string Message, Asses
         {
             null => ArchiveHealth.Unreported,
             { Status: "True" } => ArchiveHealth.Ready,
-            { Reason: "Behind" or "PodNotRunning" } => ArchiveHealth.NotAdvancing,
+            { Reason: Reasons.Behind or Reasons.PodNotRunning } => ArchiveHealth.NotAdvancing,
             _ => ArchiveHealth.NotReady,
         };
         Assessment? problem = condition is { Status: "False" } ? StoredConditions.ToAssessment(condition) : null;

@@ -54,7 +54,7 @@ internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
         string? refusal = await JobRunner.RefusalOfAsync(_jobs.StartAsync(job, folder.Layout, token));
         return refusal is null
             ? new FolderOutcome()
-            : new FolderOutcome { Failure = Assessment.Problem("NotAllowed", refusal) };
+            : new FolderOutcome { Failure = Assessment.Problem(Reasons.NotAllowed, refusal) };
     }
 
     private async Task<FolderOutcome> ReadAsync(V1Job job, ClusterLayout layout, CancellationToken cancellationToken)

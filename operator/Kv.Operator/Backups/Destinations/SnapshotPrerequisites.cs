@@ -22,7 +22,7 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
         V1KvSnapshot snapshot, V1KvCluster? cluster, ClusterLayout layout, CancellationToken cancellationToken)
     {
         if (ProblemOf(snapshot.Spec) is { } problem)
-            return Assessment.Problem("InvalidSpec", problem);
+            return Assessment.Problem(Reasons.InvalidSpec, problem);
         string subject = $"The KvCluster {snapshot.Spec.Cluster}";
         if (cluster is null)
             return Assessment.Problem("ClusterMissing", $"{subject} does not exist in this namespace.");
@@ -69,7 +69,7 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
         V1KvSnapshot snapshot, KvClusterSpec? reader, CancellationToken cancellationToken)
     {
         if (ProblemOf(snapshot.Spec) is { } problem)
-            return Assessment.Problem("InvalidSpec", problem);
+            return Assessment.Problem(Reasons.InvalidSpec, problem);
         if (!await MayContactAsync(snapshot, cancellationToken))
             return Assessment.Problem("DestinationNotAllowed", NotAllowed(snapshot));
         snapshot = await BucketCredentials.RenewAsync(client, snapshot, reader, cancellationToken);
@@ -81,7 +81,7 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
     internal async Task<Assessment?> FindAsync(
         BackupFolder folder, CancellationToken cancellationToken) =>
         ProblemOf(folder.Destination) is { } problem
-            ? Assessment.Problem("InvalidSpec", problem)
+            ? Assessment.Problem(Reasons.InvalidSpec, problem)
             : await CheckStoreAsync(folder.Layout.Namespace, folder.Destination, cancellationToken);
 
     /// <summary>Checks whether a Job may contact the snapshot's destination to delete the file.</summary>
@@ -114,7 +114,7 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
                 await client.GetAsync<V1PersistentVolumeClaim>(claim, @namespace, cancellationToken);
             return found is null || found.DeletionTimestamp() is not null
                 ? Assessment.Problem(
-                    "ClaimMissing", $"The PersistentVolumeClaim {claim} does not exist or is being deleted.")
+                    Reasons.ClaimMissing, $"The PersistentVolumeClaim {claim} does not exist or is being deleted.")
                 : null;
         }
 
@@ -261,7 +261,7 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
     {
         V1Secret? secret = await client.GetAsync<V1Secret>(name, @namespace, cancellationToken);
         if (secret is null)
-            return Assessment.Problem("SecretMissing", $"The Secret {name} does not exist in this namespace.");
+            return Assessment.Problem(Reasons.SecretMissing, $"The Secret {name} does not exist in this namespace.");
         IReadOnlyList<string> missing = missingIn(secret);
         return missing.Count == 0
             ? null

@@ -14,11 +14,11 @@ namespace Kv.Operator.Backups.Restores;
 /// committed promotion.</summary>
 internal static class PromotionSteps
 {
-    public const string Following = nameof(Following);
-    public const string Promotable = nameof(Promotable);
+    public const string Following = ConditionTypes.Following;
+    public const string Promotable = ConditionTypes.Promotable;
     public const string LoginMissing = nameof(LoginMissing);
-    public const string MemberUntried = nameof(MemberUntried);
-    public const string ArchiveUntried = nameof(ArchiveUntried);
+    public const string MemberUntried = Reasons.MemberUntried;
+    public const string ArchiveUntried = Reasons.ArchiveUntried;
 
     public const string TrialsBegin = "The site is tried again for the switchover. The source does not change yet.";
 

@@ -21,11 +21,11 @@ internal sealed class BackupCondition(V1KvCluster cluster, DestinationState targ
     public Assessment Assess(IReadOnlyList<V1KvSnapshot> snapshots, KvScheduleStatus schedule, DateTimeOffset? staleAt)
     {
         if (cluster.Spec.Snapshots!.Suspend == true)
-            return Assessment.Unknown("Suspended", "The schedule is suspended.");
+            return Assessment.Unknown(Reasons.Suspended, "The schedule is suspended.");
         if (SchedulePlan.IsHibernated(cluster))
-            return Assessment.Unknown("Suspended", "The schedule is suspended while the cluster is hibernated.");
+            return Assessment.Unknown(Reasons.Suspended, "The schedule is suspended while the cluster is hibernated.");
         if (ClusterLayout.IsStandbyCluster(cluster))
-            return Assessment.Unknown("Suspended", "The schedule is suspended until the standby is promoted.");
+            return Assessment.Unknown(Reasons.Suspended, "The schedule is suspended until the standby is promoted.");
         if (keys.Lack(target.Recipients))
             return Assessment.False("IdentityMismatch", keys.Mismatch);
 
@@ -47,7 +47,7 @@ internal sealed class BackupCondition(V1KvCluster cluster, DestinationState targ
         if (staleAt <= now)
             return Assessment.False("TooOld", $"{last}. At least two scheduled runs have passed.{cause}");
         if (newest is null)
-            return Assessment.False("NoneYet", $"No scheduled snapshot has succeeded{since ?? " yet"}.{cause}");
+            return Assessment.False(Reasons.NoneYet, $"No scheduled snapshot has succeeded{since ?? " yet"}.{cause}");
         return AssessRecent(snapshots, schedule);
     }
 

@@ -27,7 +27,7 @@ internal enum ForeignSearch
 /// <param name="Condition">The stored condition, which is only written back while there is no new result.</param>
 internal sealed record StoredForeignBackups(ForeignSearch Result, bool IsCurrent, V1Condition? Condition)
 {
-    public const string ConditionType = "ForeignBackups";
+    public const string ConditionType = ConditionTypes.ForeignBackups;
     public const string RunningReason = "Checking";
 
     public static StoredForeignBackups Read(V1KvCluster cluster)

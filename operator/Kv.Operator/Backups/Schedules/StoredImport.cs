@@ -13,7 +13,7 @@ namespace Kv.Operator.Backups.Schedules;
 /// <param name="Condition">The stored condition, which is only written back once the import is complete.</param>
 internal sealed record StoredImport(bool HasBegun, bool IsComplete, V1Condition? Condition)
 {
-    public const string ConditionType = "SnapshotsImported";
+    public const string ConditionType = ConditionTypes.SnapshotsImported;
 
     public static StoredImport Read(V1KvCluster cluster, SnapshotDestination destination)
     {

@@ -15,8 +15,8 @@ namespace Kv.Operator.Clusters.Recording;
 /// other conditions.</summary>
 public static class AccessConditions
 {
-    public const string MemberUnreachable = "MemberUnreachable";
-    public const string AuthorityLost = "AuthorityLost";
+    public const string MemberUnreachable = ConditionTypes.MemberUnreachable;
+    public const string AuthorityLost = ConditionTypes.AuthorityLost;
 
     /// <summary>The time after the start of a member's container in which a failed connection is normal, and is not
     /// reported.</summary>

@@ -26,7 +26,7 @@ internal static class ClusterProblems
         IEnumerable<Assessment> all = From(step.Action, step.OtherProblem)
             .Concat(OfMembers(context, step))
             .Concat(OfLaterRules(context))
-            .Concat(step.AdoptionDelay is { } delay ? [Assessment.Problem("AdoptionDelayed", delay)] : []);
+            .Concat(step.AdoptionDelay is { } delay ? [Assessment.Problem(Reasons.AdoptionDelayed, delay)] : []);
         return [.. all.Distinct()];
     }
 
@@ -72,14 +72,14 @@ internal static class ClusterProblems
             foreach (MemberContext member in context.Ready.Where(IsSilent))
             {
                 string state = member.Pod is null ? "has no pod." : "is unhealthy. Check its pod and its log.";
-                yield return Assessment.Problem("MemberDown", $"{member.Name} {state}");
+                yield return Assessment.Problem(Reasons.MemberDown, $"{member.Name} {state}");
             }
         }
 
         if (context.IsReplacing)
         {
             yield return Assessment.Problem(
-                "MemberReplacing", "A member has failed. Its replacement does not vote yet.");
+                Reasons.MemberReplacing, "A member has failed. Its replacement does not vote yet.");
         }
     }
 

@@ -12,16 +12,17 @@ namespace Kv.Operator.Clusters.Recording;
 /// docs/troubleshooting.md, and must not change, because users alert on them.</summary>
 public static class Conditions
 {
-    public const string Hibernated = nameof(Hibernated);
-    public const string Standby = nameof(Standby);
+    public const string Hibernated = ConditionTypes.Hibernated;
+    public const string Standby = Reasons.Standby;
 
     private const string AllAsWanted = nameof(ProgressReason.AllAsWanted);
 
     private static readonly string[] OwnTypes =
     [
-        "SpecValid", "Paused", "Available", "Ready", "Progressing", "Degraded", "MembersUpdated", "StorageReady",
-        "Adopted", "Stalled", FaultTolerance.ConditionType, Exposure.ConditionType, Hibernated,
-        DeletionProtection.ConditionType, LeaderPlace.ConditionType,
+        ConditionTypes.SpecValid, ConditionTypes.Paused, ConditionTypes.Available, ConditionTypes.Ready,
+        ConditionTypes.Progressing, ConditionTypes.Degraded, ConditionTypes.MembersUpdated, ConditionTypes.StorageReady,
+        ConditionTypes.Adopted, ConditionTypes.Stalled, FaultTolerance.ConditionType, Exposure.ConditionType,
+        Hibernated, DeletionProtection.ConditionType, LeaderPlace.ConditionType,
     ];
 
     public static void Write(
@@ -32,8 +33,8 @@ public static class Conditions
         SetAvailable(writer, context, step);
         SetReadyAndProgressing(writer, context.Desired, step);
         SetDegraded(writer, ClusterProblems.Of(context, step), status);
-        writer.Set("MembersUpdated", RolloutProgress.Of(context));
-        writer.Set("StorageReady", StorageProblems.Assess(context, status.Members ?? []));
+        writer.Set(ConditionTypes.MembersUpdated, RolloutProgress.Of(context));
+        writer.Set(ConditionTypes.StorageReady, StorageProblems.Assess(context, status.Members ?? []));
         SetAdopted(writer, context);
         SetHibernated(writer, context);
         SetDeletionProtected(writer, step.IsProtected);
@@ -52,9 +53,10 @@ public static class Conditions
     private static void SetSpecConditions(Writer writer, DesiredCluster desired)
     {
         string? problem = desired.Refusal ?? desired.Problem;
-        writer.Set(
-            "SpecValid", problem is null ? Assessment.True("Valid", "") : Assessment.False("InvalidSpec", problem));
-        writer.Set("Paused", desired.IsPaused, desired.IsPaused ? "Paused" : "NotPaused", "");
+        Assessment validity =
+            problem is null ? Assessment.True("Valid", "") : Assessment.False(Reasons.InvalidSpec, problem);
+        writer.Set(ConditionTypes.SpecValid, validity);
+        writer.Set(ConditionTypes.Paused, desired.IsPaused, desired.IsPaused ? "Paused" : "NotPaused", "");
     }
 
     private static void SetReadyAndProgressing(Writer writer, DesiredCluster desired, Step step)
@@ -68,10 +70,14 @@ public static class Conditions
         // for them if the condition were false.
         bool isIdleOnPurpose = hasNothingToDo && step.Reason is ProgressReason.Hibernated or ProgressReason.Standby;
         if (!isIdleOnPurpose)
-            writer.Set("Ready", isReady ? Assessment.True(AllAsWanted, "") : Assessment.False(reason, step.Describe()));
+        {
+            writer.Set(
+                ConditionTypes.Ready,
+                isReady ? Assessment.True(AllAsWanted, "") : Assessment.False(reason, step.Describe()));
+        }
 
         bool isProgressing = !hasNothingToDo && blocked is null && !desired.IsPaused;
-        writer.Set("Progressing", isProgressing, reason, step.Describe());
+        writer.Set(ConditionTypes.Progressing, isProgressing, reason, step.Describe());
     }
 
     private static void SetAvailable(Writer writer, PlanContext context, Step step)
@@ -81,11 +87,11 @@ public static class Conditions
         {
             // The message does not count the voters, so that a change of the membership does not rewrite a condition
             // that stays true.
-            writer.Set("Available", true, "QuorumServes", "A quorum of voters is healthy.");
+            writer.Set(ConditionTypes.Available, true, "QuorumServes", "A quorum of voters is healthy.");
             return;
         }
 
-        writer.Set("Available", false, ReasonForUnavailability(context, step), step.Describe());
+        writer.Set(ConditionTypes.Available, false, ReasonForUnavailability(context, step), step.Describe());
     }
 
     private static string ReasonForUnavailability(PlanContext context, Step step)
@@ -94,10 +100,10 @@ public static class Conditions
         // Forming.
         bool hasNeverServed = !context.HasFormed && context.Observed.Record.Recovery is null;
         if (hasNeverServed)
-            return step.IsStandby ? Standby : "Forming";
+            return step.IsStandby ? Standby : Reasons.Forming;
         if (step.Action is ClusterAction.Blocked { BlockReason: BlockReason.DataLost })
-            return "DataLost";
-        return StatusReport.HibernationPhaseOf(context) is null ? "QuorumLost" : Hibernated;
+            return Reasons.DataLost;
+        return StatusReport.HibernationPhaseOf(context) is null ? Reasons.QuorumLost : Hibernated;
     }
 
     private static void SetHibernated(Writer writer, PlanContext context)
@@ -121,9 +127,9 @@ public static class Conditions
     {
         status.Problems = ClusterProblems.Rank(problems);
         if (problems is [var first, ..])
-            writer.Set("Degraded", true, first.Reason, first.Message);
+            writer.Set(ConditionTypes.Degraded, true, first.Reason, first.Message);
         else
-            writer.Set("Degraded", false, "AllMembersServe", "");
+            writer.Set(ConditionTypes.Degraded, false, "AllMembersServe", "");
     }
 
     private static void SetAdopted(Writer writer, PlanContext context)
@@ -135,7 +141,7 @@ public static class Conditions
             ? "All new members have joined. " +
                 "To remove the original etcd members, set spec.bootstrap.fromEtcd.finalize to true."
             : "";
-        writer.Set("Adopted", !context.IsAdopting, phase, text);
+        writer.Set(ConditionTypes.Adopted, !context.IsAdopting, phase, text);
     }
 
     private sealed class Writer(long generation, DateTimeOffset now, IList<V1Condition> before)

@@ -10,7 +10,7 @@ namespace Kv.Operator.Clusters.Recording;
 /// operator tries to set in a dry run.</summary>
 public sealed class DeletionProtection
 {
-    public const string ConditionType = "DeletionProtected";
+    public const string ConditionType = ConditionTypes.DeletionProtected;
 
     private static readonly TimeSpan WhileEnforced = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan WhileMissing = TimeSpan.FromSeconds(15);

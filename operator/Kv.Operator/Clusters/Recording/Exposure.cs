@@ -13,7 +13,7 @@ namespace Kv.Operator.Clusters.Recording;
 /// docs/security.md.</summary>
 public static class Exposure
 {
-    public const string ConditionType = "Open";
+    public const string ConditionType = ConditionTypes.Open;
 
     private static readonly Assessment ClientPortOpen = Assessment.True(
         nameof(ClientPortOpen),

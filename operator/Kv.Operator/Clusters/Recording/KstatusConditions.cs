@@ -1,4 +1,5 @@
 using k8s.Models;
+using Kv.Operator.Api;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Planning;
 using Kv.Operator.Clusters.Status;
@@ -15,7 +16,7 @@ internal static class KstatusConditions
         // A paused cluster gets no condition Ready. Helm and Flux would otherwise wait for the cluster until they time
         // out, and their rollback would then unpause the cluster.
         if (step.Desired is { IsPaused: true, IsDeleting: false })
-            return conditions.Where(each => each.Type != "Ready");
+            return conditions.Where(each => each.Type != ConditionTypes.Ready);
 
         // The condition Stalled makes Helm and Flux roll back or uninstall the release. The condition is therefore set
         // only for an invalid spec or an unsupported version, and never for a failure of the running cluster.
@@ -25,6 +26,7 @@ internal static class KstatusConditions
 
         var stall = Assessment.True(blocked.BlockReason.ToString(), blocked.Why);
         return conditions.Append(
-            StatusWriter.Condition(before, "Stalled", stall, now.UtcDateTime, conditions[0].ObservedGeneration));
+            StatusWriter.Condition(
+                before, ConditionTypes.Stalled, stall, now.UtcDateTime, conditions[0].ObservedGeneration));
     }
 }

@@ -1,3 +1,4 @@
+using Kv.Operator.Api;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Planning.Context;
 
@@ -7,7 +8,7 @@ namespace Kv.Operator.Clusters.Recording;
 /// spec.preferredLeaderZones. This condition does not affect Ready.</summary>
 public static class LeaderPlace
 {
-    public const string ConditionType = "LeaderPreferred";
+    public const string ConditionType = ConditionTypes.LeaderPreferred;
 
     /// <returns>Null if the spec names no preferred zones, or if none of the operator's members leads.</returns>
     public static Assessment? Of(PlanContext context, IList<string>? zones)

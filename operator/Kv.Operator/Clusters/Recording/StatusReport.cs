@@ -140,7 +140,7 @@ public static class StatusReport
         if (context.Desired.IsDeleting)
             return "Deleting";
         if (context.Desired.IsPaused)
-            return "Paused";
+            return ClusterPhases.Paused;
         if (blockReason == BlockReason.InvalidSpec)
             return "Invalid";
         if (step.IsStandby)

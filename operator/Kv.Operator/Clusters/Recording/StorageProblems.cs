@@ -8,7 +8,7 @@ namespace Kv.Operator.Clusters.Recording;
 /// <summary>Finds the problems that the condition StorageReady reports.</summary>
 internal static class StorageProblems
 {
-    private const string LowMemory = "LowMemory";
+    private const string LowMemory = Reasons.LowMemory;
 
     /// <summary>Computes the condition StorageReady. A memory request that is too low changes the condition's reason
     /// and message, but leaves the condition true. Many clusters have outgrown the default request and serve well, and
@@ -18,7 +18,7 @@ internal static class StorageProblems
         Assessment[] failures = [.. FindFailures(context, lines)];
         Assessment[] all = [.. failures, .. FindLowRequest(context, lines)];
         if (all is [])
-            return Assessment.Of(true, "AllBound", "");
+            return Assessment.Of(true, Reasons.AllBound, "");
 
         string message = string.Join(' ', all.Select(each => each.Message)).Trim();
         return Assessment.Of(failures is [], all[0].Reason, message);
@@ -37,7 +37,7 @@ internal static class StorageProblems
         if (context.Ready.Any(member => !StoreSizing.FitsVolume(2 * file, member.Volume?.CapacityBytes ?? 0)))
         {
             yield return Assessment.Problem(
-                "LowSpace",
+                Reasons.LowSpace,
                 "A volume has no room for a second database. If its member needs a snapshot or a repair, it is " +
                 "replaced. Set spec.storage.quota, and raise spec.storage.size to 2.5 times that.");
         }
@@ -86,13 +86,13 @@ internal static class StorageProblems
         ObservedVolume[] volumes = [.. context.Ready.Select(member => member.Volume).OfType<ObservedVolume>()];
         bool isSmall = volumes.Any(volume => volume.RequestedBytes < context.Desired.VolumeBytes);
         if (isSmall && !context.Observed.CanVolumesGrow)
-            return Assessment.Problem("CannotGrow", "The storage class does not allow volume expansion.");
+            return Assessment.Problem(Reasons.CannotGrow, "The storage class does not allow volume expansion.");
 
         ObservedVolume? growing = volumes.FirstOrDefault(volume => VolumeRules.IsGrowing(context, volume));
         if (isSmall || growing is not null)
             return Assessment.Problem("Growing", growing?.ProblemText ?? "");
         return context.Desired.Problem is null && VolumeRules.DescribeOversized(context) is { } oversized
-            ? Assessment.Problem("CannotShrink", oversized)
+            ? Assessment.Problem(Reasons.CannotShrink, oversized)
             : null;
     }
 }

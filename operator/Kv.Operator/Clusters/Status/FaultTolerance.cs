@@ -1,3 +1,4 @@
+using Kv.Operator.Api;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Planning.Context;
 using Kv.Operator.Clusters.Planning.Rules;
@@ -9,9 +10,9 @@ namespace Kv.Operator.Clusters.Status;
 /// cannot meet it.</summary>
 public static class FaultTolerance
 {
-    public const string ConditionType = "FaultTolerant";
+    public const string ConditionType = ConditionTypes.FaultTolerant;
 
-    private const string TooFewMembers = nameof(TooFewMembers);
+    private const string TooFewMembers = Reasons.TooFewMembers;
 
     /// <summary>Whether too many voters share a node or zone, so that moving a member could help.</summary>
     internal static bool IsCrowded(Assessment? tolerance) => tolerance is { IsTrue: false, Reason: not TooFewMembers };

@@ -10,7 +10,7 @@ internal static class StoredAvailability
     /// <summary>Returns the time since which the cluster has had a quorum; null if it has none.</summary>
     public static DateTime? SinceOf(V1KvCluster cluster)
     {
-        V1Condition? condition = StoredConditions.Find(cluster.Status, "Available");
+        V1Condition? condition = StoredConditions.Find(cluster.Status, ConditionTypes.Available);
         return condition?.Status == "True" ? condition.LastTransitionTime : null;
     }
 }

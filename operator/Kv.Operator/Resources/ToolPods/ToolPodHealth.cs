@@ -1,4 +1,5 @@
 using k8s.Models;
+using Kv.Operator.Api;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Resources.Pods;
 
@@ -35,7 +36,7 @@ internal static class ToolPodHealth
     /// starting.</returns>
     public static Assessment? ProblemOf(V1Pod pod, string container, string resourcesField) =>
         CauseOf(pod, StatusOf(pod, container), resourcesField) is { } cause
-            ? Assessment.Problem("PodNotRunning", $"The pod {pod.Name()} {cause.TrimEnd('.')}.")
+            ? Assessment.Problem(Reasons.PodNotRunning, $"The pod {pod.Name()} {cause.TrimEnd('.')}.")
             : null;
 
     private static string? CauseOf(V1Pod pod, V1ContainerStatus? container, string resourcesField)

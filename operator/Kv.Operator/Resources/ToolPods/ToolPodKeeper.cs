@@ -1,6 +1,7 @@
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Resources.ApiCalls;
@@ -72,7 +73,7 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
         catch (KubernetesException exception) when (exception.IsRefusal)
         {
             string text = $"The API server rejected the {wanted.Container}'s pod: {exception.Status.Message}";
-            return new KeptPod { Predecessor = predecessor, Problem = Assessment.Problem("NotAllowed", text) };
+            return new KeptPod { Predecessor = predecessor, Problem = Assessment.Problem(Reasons.NotAllowed, text) };
         }
     }
 
@@ -184,6 +185,6 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
         };
         return cause is null
             ? null
-            : Assessment.Problem("PodNotRunning", $"The pod {holder.Name()} has the volume, and {cause}");
+            : Assessment.Problem(Reasons.PodNotRunning, $"The pod {holder.Name()} has the volume, and {cause}");
     }
 }

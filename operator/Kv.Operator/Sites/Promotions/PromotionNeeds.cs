@@ -30,7 +30,7 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
         {
             return problems is [var only]
                 ? only
-                : Assessment.Unknown("Starting", "It is not known what a promotion would lack.");
+                : Assessment.Unknown(Reasons.Starting, "It is not known what a promotion would lack.");
         }
 
         problems.AddRange(ProblemsInReport(layout, view, standby.Data));
@@ -52,18 +52,18 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
             return Assessment.False(problems[0].Reason, string.Join(' ', messages));
         }
 
-        string reason = warnings.Count > 0 ? "WithWarnings" : "Prepared";
+        string reason = warnings.Count > 0 ? "WithWarnings" : Reasons.Prepared;
         return Assessment.True(reason, string.Join(' ', warnings.Prepend("The standby can be promoted.")));
     }
 
     private static IEnumerable<Assessment> ProblemsInReport(ClusterLayout layout, PlanContext view, StandbyStatus data)
     {
         if (data.Revision is null || data.State is StandbyState.VolumeDamaged or StandbyState.HashMismatch)
-            yield return Assessment.Problem("NoData", "The standby has no sound data.");
+            yield return Assessment.Problem(Reasons.NoData, "The standby has no sound data.");
         if (layout.Cluster.Status.Phase != nameof(ProgressReason.Standby))
-            yield return Assessment.Problem("NotAllowed", layout.Cluster.Status.Message ?? "");
+            yield return Assessment.Problem(Reasons.NotAllowed, layout.Cluster.Status.Message ?? "");
         if (view.Desired.IsHibernated)
-            yield return Assessment.Problem("NotAllowed", "spec.hibernated would stop the promoted cluster.");
+            yield return Assessment.Problem(Reasons.NotAllowed, "spec.hibernated would stop the promoted cluster.");
         if (data.LacksRoom || data.DbSize >= layout.QuotaBytes)
         {
             yield return Assessment.Problem(
@@ -100,12 +100,12 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
         if (await new RestorePreparation(client, clock).TryPodAsync(layout, view, standby.Member, token) is { } refused)
         {
             problems.Add(Assessment.Problem(
-                "NotAllowed", $"The API server would reject a member's pod: {refused.Status.Message}."));
+                Reasons.NotAllowed, $"The API server would reject a member's pod: {refused.Status.Message}."));
         }
 
         string? storageClass = StandbyRules.VolumeOf(view)?.StorageClass;
         if (await VolumeQuota.FindShortageAsync(client, layout, storageClass, token) is { } shortage)
-            problems.Add(Assessment.Problem("NotAllowed", shortage));
+            problems.Add(Assessment.Problem(Reasons.NotAllowed, shortage));
         if (UserDifferences.Describe(standby.Data, await ListUsersAsync(layout, token)) is { } differences)
             problems.Add(Assessment.Problem("UsersMissing", differences));
         return problems;

@@ -12,7 +12,7 @@ namespace Kv.Operator.Sites.Promotions;
 /// <param name="Since">When the attempts began to fail, or when the first attempt began if none has failed.</param>
 internal sealed record StoredNoticeAttempts(Assessment? Failure, DateTime? Since)
 {
-    public const string ConditionType = "SourceNotified";
+    public const string ConditionType = ConditionTypes.SourceNotified;
 
     /// <returns>Null if no attempt has been made.</returns>
     public static StoredNoticeAttempts? Read(V1KvCluster cluster)

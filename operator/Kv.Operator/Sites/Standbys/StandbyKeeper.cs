@@ -45,7 +45,7 @@ internal sealed class StandbyKeeper(IKubernetesClient client, TimeProvider clock
         if (layout.Spec.Standby is null)
         {
             const string Advice = "spec.standby was removed. Set it again, or promote the standby with a KvRestore.";
-            return new KeptPod { Predecessor = running, Problem = Assessment.Problem("InvalidSpec", Advice) };
+            return new KeptPod { Predecessor = running, Problem = Assessment.Problem(Reasons.InvalidSpec, Advice) };
         }
 
         V1Pod pod = StandbyPod.Build(layout, member, await FingerprintAsync(layout, token));

@@ -124,7 +124,7 @@ internal sealed class DeletionWithFinalizer(
 
         V1KvSnapshot renewed = await BucketCredentials.RenewAsync(client, snapshot, reader: null, cancellationToken);
         Assessment? problem = await _prerequisites.FindAtDestinationAsync(renewed, cancellationToken);
-        if (problem?.Reason == "ClaimMissing")
+        if (problem?.Reason == Reasons.ClaimMissing)
             return await RemoveFinalizerAsync(snapshot, cancellationToken); // The file was deleted with its volume.
         if (problem is not null)
             return ReportBlocked(snapshot, problem.Message);

@@ -180,7 +180,8 @@ public sealed class DeletionWithoutFinalizer(
 
     private async Task CreateJobAsync(V1KvSnapshot snapshot, string name, CancellationToken cancellationToken)
     {
-        if (await _prerequisites.FindAtDestinationAsync(snapshot, cancellationToken) is { Reason: "ClaimMissing" })
+        var destinationProblem = await _prerequisites.FindAtDestinationAsync(snapshot, cancellationToken);
+        if (destinationProblem is { Reason: Reasons.ClaimMissing })
             return; // The file was deleted with its volume.
 
         var layout =

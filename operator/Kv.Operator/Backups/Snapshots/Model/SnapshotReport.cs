@@ -10,11 +10,11 @@ namespace Kv.Operator.Backups.Snapshots.Model;
 /// them.</summary>
 public static class SnapshotReport
 {
-    public const string Pending = "Pending";
-    public const string Running = "Running";
-    public const string Verifying = "Verifying";
-    public const string Done = "Done";
-    public const string Failed = "Failed";
+    public const string Pending = SnapshotPhases.Pending;
+    public const string Running = SnapshotPhases.Running;
+    public const string Verifying = SnapshotPhases.Verifying;
+    public const string Done = SnapshotPhases.Done;
+    public const string Failed = SnapshotPhases.Failed;
 
     /// <summary>The condition reason of a snapshot that is stored completely, but whose hash no member has
     /// confirmed.</summary>
