@@ -15,9 +15,9 @@ using Kv.Operator.Resources.Pods;
 
 namespace Kv.Operator.Backups.Archives;
 
-/// <summary>Runs the trial restore, a Job that replays a cluster's archive in scratch space and compares the result
-/// with the cluster's hash. A trial's result counts only for the destination, the recipients and the Secrets with which
-/// it ran.</summary>
+/// <summary>Runs the trial restore, a Job that replays a cluster's archive (the continuous backup of its log) in
+/// scratch space, and compares the hash of the result with the cluster's. A trial's result counts only for the
+/// destination, the encryption recipients and the Secrets with which it ran.</summary>
 internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
 {
     public const string ConditionType = ConditionTypes.ArchiveVerified;
@@ -30,7 +30,10 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
     /// <summary>Starts or follows the trial restore if one is due, and returns the condition ArchiveVerified.</summary>
     /// <param name="status">The archive's status, which this method updates with the trial's progress and
     /// result.</param>
-    /// <param name="mayRun">Whether the archive is up to date, and Jobs may be started.</param>
+    /// <param name="keys">The archive's destination with its public keys, and the keys with which the trial could
+    /// decrypt the archive.</param>
+    /// <param name="mayRun">Whether a trial may run now: the archive is up to date, and the cluster serves and is not
+    /// paused.</param>
     public async Task<FolderStep> VerifyAsync(
         ClusterLayout layout, KvArchiveStatus status, ArchiveKeys keys, bool mayRun, CancellationToken token)
     {
@@ -71,8 +74,8 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
     {
         DateTime now = clock.GetUtcNow().UtcDateTime;
 
-        // The Job's name depends on the recovery number. A trial that spans a recovery would compare two different
-        // histories, so its result must never be read.
+        // The Job's name depends on the number of the cluster's last recovery, which has replaced the cluster's data. A
+        // trial that spans a recovery would compare two different histories, so its result must never be read.
         string attempt =
             $"{status.TriedAt:s} {status.Timeline} {status.TrialSettings} {layout.Cluster.Status.LastRecovery?.Number}";
         string wait = $"--wait={120 + (2 * layout.Spec.Archive!.IntervalSeconds)}s";
@@ -102,7 +105,9 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
     }
 
     /// <summary>Builds the Job of a trial restore.</summary>
-    /// <param name="attempt">Distinguishes this Job from earlier Jobs with the same settings.</param>
+    /// <param name="attempt">Text that is hashed into the Job's name, to distinguish this Job from earlier Jobs with
+    /// the same settings.</param>
+    /// <param name="command">The subcommand of <c>kv-node archive</c>, with its flags.</param>
     private static V1Job Build(ClusterLayout layout, string attempt, string[] command)
     {
         BackupFolder folder = ArchiverPod.FolderOf(layout);

@@ -13,8 +13,10 @@ using Kv.Operator.Resources.ToolPods;
 
 namespace Kv.Operator.Backups.Archives;
 
-/// <summary>Runs a cluster's archiver and its trial restores, and reports the range of time to which the cluster can be
-/// restored. This reconciler never deletes anything in the archive, not even when the archive is turned off.</summary>
+/// <summary>Runs a cluster's archiver, the pod that continuously copies the cluster's log into a backup called the
+/// archive. It also runs the trial restores that check the archive, and reports the range of time to which the cluster
+/// can be restored. This reconciler never deletes anything in the archive, not even when the archive is turned
+/// off.</summary>
 /// <remarks>The archiver has no access to the Kubernetes API, so the operator polls its /status. The restorable range
 /// in that <see cref="ArchiverReport"/> is stored in status.archive, and stays there while the archiver does not
 /// answer. A short restart of the archiver therefore raises no alert: the condition ArchiveReady turns false only once
@@ -35,8 +37,9 @@ public sealed class ArchiveReconciler(
     private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan WhileStarting = TimeSpan.FromSeconds(2);
 
-    /// <summary>The shortest interval at which status.archive.until normally advances. The interval is limited, because
-    /// each advance is a write to the Kubernetes API.</summary>
+    /// <summary>The shortest interval at which status.archive.until, the latest time to which the cluster can be
+    /// restored, normally advances. It advances no more often, because each advance is a write to the Kubernetes
+    /// API.</summary>
     private static readonly TimeSpan UsualReportInterval = TimeSpan.FromSeconds(30);
 
     private readonly ArchiverKeeper _pods = new(client, clock);
@@ -47,9 +50,10 @@ public sealed class ArchiveReconciler(
 
     public void Forget(V1KvCluster cluster) => _working.TryRemove(ObjectKey.Of(cluster), out _);
 
-    /// <summary>Runs a routine pass. If the last full pass found a working archiver, this pass only asks that archiver
-    /// for its report, and takes everything else from the cache and from that full pass. If anything has changed or is
-    /// wrong, a full pass runs instead.</summary>
+    /// <summary>Polls a cluster's archiver without reading from the API server. If the last full pass
+    /// (<see cref="ReconcileAsync"/>) found a working archiver, this method only asks that archiver for its report, and
+    /// takes everything else from the cache and from that full pass. If anything has changed or is wrong, a full pass
+    /// runs instead.</summary>
     /// <returns>The requeue delay; null for no requeue.</returns>
     public async Task<TimeSpan?> PollAsync(V1KvCluster cached, CancellationToken cancellationToken)
     {
@@ -114,8 +118,8 @@ public sealed class ArchiveReconciler(
         return pause;
     }
 
-    /// <summary>Stops the archiver and clears the archive's status, for a cluster that had an archive before it became
-    /// a standby.</summary>
+    /// <summary>Stops the archiver pod and clears status.archive, for a cluster that archived its own log before it
+    /// became the standby of a cluster at another site.</summary>
     private async Task StopAsync(ClusterLayout layout, CancellationToken cancellationToken)
     {
         if (layout.Cluster.Status.Archive is null)
@@ -124,8 +128,8 @@ public sealed class ArchiveReconciler(
         await SaveAsync(layout.Cluster, status: null, [], cancellationToken);
     }
 
-    /// <summary>Whether the facts that the last full pass read about the archiver can still be used. If the result is
-    /// false, a full pass must run.</summary>
+    /// <summary>Whether a poll may reuse the archiver's address and keys, which the last full pass has read from the
+    /// API server. If the result is false, a full pass must read them again.</summary>
     private bool IsStillValid(WorkingArchiver known, ClusterLayout layout)
     {
         V1KvCluster cluster = layout.Cluster;
@@ -146,6 +150,8 @@ public sealed class ArchiveReconciler(
 
     /// <summary>Writes the archiver's report into the cluster's status, and starts or follows the trial
     /// restore.</summary>
+    /// <param name="kept">The archiver's pods: the current one, and its predecessor with earlier settings.</param>
+    /// <param name="report">The current archiver's report; null if it has not answered.</param>
     /// <returns>The requeue delay.</returns>
     private async Task<TimeSpan?> ReportAsync(
         ClusterLayout layout,
@@ -222,8 +228,8 @@ public sealed class ArchiveReconciler(
         status.Destination ??= keys.Target.Place;
         status.ReportedSettings ??= keys.Target.Hash;
 
-        // The cluster has no ID during a restore. An archiver with earlier settings is not replaced during that time,
-        // so its report says nothing about the present settings.
+        // The cluster has no ID during a restore. The operator does not replace an archiver that has earlier settings
+        // during that time, so the archiver's report says nothing about the present settings.
         if (cluster.Status.ClusterId is null)
             return status;
         if (status.Destination != keys.Target.Place)
@@ -241,8 +247,10 @@ public sealed class ArchiveReconciler(
         return status;
     }
 
-    /// <summary>Refines the assessment of an archive that is up to date. The result also says if no archiver has
-    /// reported with the present settings, if a restore lacks a key, or if retention is stalled.</summary>
+    /// <summary>Refines the condition ArchiveReady for a log archive that is up to date. The result also says if no
+    /// archiver has reported with the present settings, if a restore would lack the private key, or if retention cannot
+    /// delete old files.</summary>
+    /// <param name="message">The condition's message so far.</param>
     private static Assessment RefineReady(
         string message, KvArchiveStatus status, ArchiveKeys keys, RetentionStall? stall)
     {
@@ -272,7 +280,8 @@ public sealed class ArchiveReconciler(
             return status;
 
         // The stored end normally advances only once per ReportInterval, to limit the writes to the Kubernetes API. It
-        // advances at once if the old value would be wrong, or if a replaced cluster waits for it before it stops.
+        // advances at once if the old value would be wrong. It also does so if a promoted standby has replaced this
+        // cluster, because this cluster stops only when the status shows that its last writes are archived.
         bool isRecent = (clock.GetUtcNow().UtcDateTime - status.Until)?.Duration() < ReportInterval;
         bool endsAfterStart = status.Until > Ceiling(report.From) && !(status.UntilRevision < report.FromRevision);
         bool isAwaited = report.ReplacedBy is not null && report.UntilRevision != status.UntilRevision;
@@ -300,7 +309,8 @@ public sealed class ArchiveReconciler(
     private static (DateTime? Time, long? Revision) StartOf(
         DateTime? from, long? fromRevision, DateTime? until, long? untilRevision)
     {
-        // The range is empty until the archive's log has a time mark after the first base snapshot.
+        // The range is empty until the archived log has a time mark (a record of when an entry was applied) after the
+        // snapshot with which the archive begins.
         if (fromRevision > untilRevision)
             return (null, null);
         return (Ceiling(from) <= until ? Ceiling(from) : null, fromRevision);
@@ -323,15 +333,16 @@ public sealed class ArchiveReconciler(
         status.ReplacedBy = report.ReplacedBy;
     }
 
-    /// <summary>Assesses whether the archive is up to date, for the condition ArchiveReady.</summary>
+    /// <summary>Assesses whether the archive of the cluster's log keeps up with the cluster, for the condition
+    /// ArchiveReady.</summary>
     /// <param name="report">The archiver's report; null if no archiver has answered.</param>
     /// <param name="podProblem">Why no archiver runs with the present settings; null if no such problem is
     /// known.</param>
     /// <param name="until">The end of the restorable range; null if nothing is archived yet.</param>
     private Assessment Assess(V1KvCluster cluster, ArchiverReport? report, Assessment? podProblem, DateTime? until)
     {
-        // An archiver of an idle cluster stores a log segment only every six intervals, so the archive's end may be
-        // that old, plus the delay with which the status follows.
+        // The archiver of an idle cluster stores a log segment only once in six times spec.archive.intervalSeconds. So
+        // the archive's end may be that old, plus the delay with which the status follows.
         TimeSpan limit = TimeSpan.FromSeconds(6 * cluster.Spec.Archive!.IntervalSeconds) + (2 * ReportInterval);
         bool isRecent = clock.GetUtcNow().UtcDateTime - until <= limit;
         string known = until is null ? "Nothing is archived yet." : $"The archive ends at {until:u}.";
@@ -363,7 +374,8 @@ public sealed class ArchiveReconciler(
         };
     }
 
-    /// <summary>Publishes a warning if the archive has a new gap, or has lost files at its beginning.</summary>
+    /// <summary>Publishes a warning event if the archive of the cluster's log has a new gap, or has lost files at its
+    /// beginning. The cluster cannot be restored to the affected times.</summary>
     private void PublishGap(V1KvCluster cluster, KvArchiveStatus status)
     {
         KvArchiveStatus? before = cluster.Status?.Archive;
@@ -394,8 +406,8 @@ public sealed class ArchiveReconciler(
         return hasMoved && restorableAge + UsualReportInterval < DurationText.Parse(keepFor);
     }
 
-    /// <summary>Returns when the restorable range begins. A range that is empty or shorter than a second has no start
-    /// in the status, so its end is used.</summary>
+    /// <summary>Returns the earliest time to which the cluster can be restored from its log archive. A range that is
+    /// empty or shorter than a second has no start in the status, so its end is used.</summary>
     private static DateTime? BeginningOf(KvArchiveStatus status) => status.From ?? status.Until;
 
     private Task SaveAsync(
@@ -408,8 +420,10 @@ public sealed class ArchiveReconciler(
             conditions,
             cancellationToken);
 
-    /// <summary>The facts that a full pass has read about a working archiver. Routine passes reuse them, so that they
-    /// need no request to the API server.</summary>
+    /// <summary>The facts that a full reconcile has read about a working archiver pod. The polls that follow reuse
+    /// them, so that they need no request to the API server.</summary>
+    /// <param name="Address">The pod's IP address.</param>
+    /// <param name="Template">The hash of the pod's settings, which shows when the pod has to be replaced.</param>
     private sealed record WorkingArchiver(
         string ClusterUid, string Address, string? Template, ArchiveKeys Keys, DateTimeOffset ReadAt);
 }

@@ -10,8 +10,8 @@ using Kv.Operator.Resources.ToolPods;
 
 namespace Kv.Operator.Backups.Archives;
 
-/// <summary>Decides which archiver pod a cluster needs, if any, and when the pod with earlier settings may
-/// stop.</summary>
+/// <summary>Decides which archiver (the pod that continuously backs up a cluster's log) a cluster needs, if any, and
+/// when an archiver with earlier settings may stop.</summary>
 internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider clock)
 {
     /// <summary>Pod annotation with a short hash of the bucket's credentials. The archiver reads them only at startup,
@@ -32,7 +32,8 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
 
         V1Pod[] pods = await _pods.ListAsync(layout, ArchiverPod.LabelOf(layout), token);
 
-        // A cluster has no ID during a restore. The old pod may still have log entries to upload.
+        // A cluster has no ID during a restore. The running archiver is left alone until the cluster has an ID again,
+        // because it may still have log entries to upload.
         if (layout.Cluster.Status?.ClusterId is null)
             return new KeptPod { Current = ToolPodKeeper.LiveOf(layout, pods).FirstOrDefault() };
         return await _pods.KeepAsync(layout, await DescribeAsync(layout, pods, token), pods, token);
@@ -107,13 +108,14 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
             amount.ToInt64() == addedBytes);
     }
 
-    /// <summary>Returns the bytes of scratch space for the archiver. The amount follows the storage quota and not the
-    /// database's present size, because the database can grow while the pod runs.</summary>
+    /// <summary>Returns the bytes of temporary disk space to request for the archiver pod. The amount follows the
+    /// database's size limit and not its present size, because the database can grow while the pod runs.</summary>
     private static long ScratchOf(ClusterLayout layout) => JobResources.ScratchForHash(layout.Working.QuotaBytes);
 
-    /// <summary>Reads the Secret with the credentials of the archive's bucket.</summary>
-    /// <returns>Null if the destination names no Secret, or if the Secret is missing or incomplete. The running
-    /// archiver is then not replaced, so a deleted Secret does not stop a working archiver.</returns>
+    /// <summary>Reads the Secret with the credentials of the bucket to which the archiver pod continuously backs up the
+    /// cluster's log. The caller replaces an archiver that was started with other credentials.</summary>
+    /// <returns>Null if the bucket's settings name no Secret, or if the Secret is missing or incomplete. With null, the
+    /// caller does not compare credentials, so deleting the Secret does not stop a working archiver.</returns>
     private async Task<V1Secret?> FindCredentialsAsync(ClusterLayout layout, CancellationToken cancellationToken)
     {
         var access = StoreAccess.Of(layout.ArchiveDestination!);
@@ -123,8 +125,9 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
         return secret is not null && access.MissingKeys(secret).Count == 0 ? secret : null;
     }
 
-    /// <summary>Whether the cluster has been hibernated for long enough to stop its archiver. After the members have
-    /// stopped, the archiver gets two intervals to upload the log entries that it has already read.</summary>
+    /// <summary>Whether the cluster has been hibernated for long enough to stop the pod that archives its log. After
+    /// the members have stopped, that pod gets twice spec.archive.intervalSeconds to upload the log entries that it has
+    /// already read.</summary>
     private bool HasSlept(ClusterLayout layout) =>
         layout.Cluster.Status?.Hibernation is { Step: nameof(HibernationStep.Asleep), Since: { } since } &&
         (clock.GetUtcNow().UtcDateTime - since).TotalSeconds > 2 * layout.Spec.Archive!.IntervalSeconds;

@@ -15,7 +15,7 @@ namespace Kv.Operator.Backups.Archives;
 /// change does not restart it.</summary>
 public static class ArchiverPod
 {
-    /// <summary>Pod label whose value is the name of the cluster.</summary>
+    /// <summary>The label that identifies an archiver pod. Its value is the name of the cluster.</summary>
     public const string Label = Names.Archiver;
 
     public const string Container = "archiver";
@@ -50,7 +50,8 @@ public static class ArchiverPod
     internal static string? RecipientsOf(V1Pod pod) =>
         FlagsOf(pod).FirstOrDefault(flag => flag.StartsWith("--recipient=", StringComparison.Ordinal));
 
-    /// <summary>Whether the pod is known to write the archive that the spec names.</summary>
+    /// <summary>Whether an archiver pod is known to write to the log archive that the spec names now. That is the case
+    /// if its flags differ from the desired flags at most in timing and limits.</summary>
     internal static bool HasDestinationOf(V1Pod pod, ClusterLayout layout)
     {
         static bool Matters(string flag) => !PaceFlags.Contains(flag.Split('=')[0]);

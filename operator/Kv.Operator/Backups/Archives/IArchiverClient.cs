@@ -2,8 +2,8 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Backups.Archives;
 
-/// <summary>Fetches an archiver's status. <see cref="ArchiveReconciler"/> describes how it is polled and
-/// used.</summary>
+/// <summary>Fetches the status of an archiver, the pod that continuously backs up a cluster's log.
+/// <see cref="ArchiveReconciler"/> describes how the status is polled and used.</summary>
 public interface IArchiverClient
 {
     /// <summary>Asks the archiver pod at this IP address for its status.</summary>
@@ -13,13 +13,14 @@ public interface IArchiverClient
 
 public interface IStandbyClient
 {
-    /// <summary>Asks the standby pod at this IP address for its status.</summary>
+    /// <summary>Asks the pod at this IP address for its status. The pod belongs to a standby, and replays the archived
+    /// log of a cluster at another site.</summary>
     /// <returns>Null if the standby's pod does not respond with a valid report.</returns>
     Task<StandbyStatus?> AskStandbyAsync(string address, CancellationToken cancellationToken);
 }
 
-/// <summary>The response of <c>kv-node archive run</c> at /status. Until the archiver has read the archive, only the
-/// problem fields are set.</summary>
+/// <summary>The status that an archiver (<c>kv-node archive run</c>, which continuously backs up a cluster's log)
+/// serves at /status. Until the archiver has read the existing archive, only the problem fields are set.</summary>
 public sealed record ArchiverReport
 {
     public int? Timeline { get; init; }
@@ -44,8 +45,8 @@ public sealed record ArchiverReport
 
     public DateTime? GapEnded { get; init; }
 
-    /// <summary>Whether this archiver has shown that it can write to the archive; null if its image is too old to
-    /// report that.</summary>
+    /// <summary>Whether this archiver pod has shown that it can write to the backup destination, so that the pod that
+    /// it replaces may stop; null if its image is too old to report that.</summary>
     public bool? HasWritten { get; init; }
 
     public string? Problem { get; init; }

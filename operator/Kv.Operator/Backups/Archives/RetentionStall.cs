@@ -2,8 +2,9 @@ namespace Kv.Operator.Backups.Archives;
 
 /// <summary>An archiver's report that retention cannot delete old log files. Every moment can still be restored, so the
 /// condition ArchiveReady stays true, and only its reason changes.</summary>
-/// <param name="Cause">Hold, LongLock or DamagedBase. The cause is a string and not an enum, because a later archiver
-/// may know more causes.</param>
+/// <param name="Cause">Hold (the bucket has a hold on the file), LongLock (the bucket still locks the file) or
+/// DamagedBase (the file is a damaged snapshot, so the files before it are kept). The cause is a string and not an
+/// enum, because a later archiver may know more causes.</param>
 /// <param name="File">The URL of a file that blocks retention.</param>
 /// <param name="LockedUntil">When the file's lock ends; null if it has no lock, or if the bucket does not say.</param>
 public sealed record RetentionStall(string? Cause, string? File, DateTime? LockedUntil = null)

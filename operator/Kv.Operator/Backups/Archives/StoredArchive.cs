@@ -5,7 +5,8 @@ using Kv.Operator.Clusters.Status;
 
 namespace Kv.Operator.Backups.Archives;
 
-/// <summary>The state of a cluster's archive, as the archive's controller has last reported it.</summary>
+/// <summary>The state of a cluster's archive (the continuous backup of its log), as the condition ArchiveReady last
+/// reported it.</summary>
 internal enum ArchiveHealth
 {
     /// <summary>The cluster has no archive, is hibernated, or has not been reported on yet.</summary>
@@ -13,23 +14,24 @@ internal enum ArchiveHealth
 
     Ready,
 
-    /// <summary>The archiver's pod does not run, or the archive has fallen behind the cluster.</summary>
+    /// <summary>The pod that archives the cluster's log does not run, or the archived log has fallen behind the
+    /// cluster.</summary>
     NotAdvancing,
 
-    /// <summary>The archive is not ready for any other reason, for example because the archiver is still starting.
-    /// </summary>
+    /// <summary>The log archive is not ready, for a reason other than a stopped pod or a backlog. For example, the pod
+    /// that writes the archive is still starting.</summary>
     NotReady,
 }
 
-/// <summary>What the archive's controller has last found. The condition ArchiveReady is the only place where the status
-/// stores that, and this type translates the condition.</summary>
+/// <summary>The last reported state of a cluster's archive, the continuous backup of its log. The status stores that
+/// state only in the condition ArchiveReady, and this type turns the condition into typed values.</summary>
 /// <param name="Message">The sentence that describes the archive's state to the user; empty if there is none.</param>
 /// <param name="Problem">The problem that was last reported; null if the archive is ready, or if its state is not
 /// known.</param>
 internal sealed record StoredArchive(ArchiveHealth Health, string Message, Assessment? Problem)
 {
-    /// <summary>Whether the archive was last reported as ready, but with a retention that deletes nothing any more.
-    /// </summary>
+    /// <summary>Whether the log archive was last reported as ready, but keeps growing because its expired files cannot
+    /// be deleted.</summary>
     public bool IsRetentionStalled { get; private init; }
     /// <summary>Whether the archiver runs and keeps up with the cluster, or is about to, so that it is worth waiting
     /// until the archive has a certain revision.</summary>

@@ -6,16 +6,19 @@ namespace Kv.Operator.Backups.Archives;
 
 internal enum TrialOutcome
 {
-    /// <summary>No trial restore has ended with the present settings.</summary>
+    /// <summary>No trial restore, which checks the log archive by replaying it, has ended with the present destination,
+    /// keys and Secrets.</summary>
     None,
 
     Passed,
     Failed,
 }
 
-/// <summary>The result of the last trial restore of a cluster's archive. The condition ArchiveVerified is the only
-/// place where the status stores whether that trial has passed, and this type translates the condition.</summary>
-/// <param name="Condition">The stored condition, which is only written back while there is no new result.</param>
+/// <summary>The result of the last trial restore, the Job that checks a cluster's log archive by replaying it. The
+/// status stores whether that trial has passed only in the condition ArchiveVerified, and this type turns the condition
+/// into a typed value.</summary>
+/// <param name="Condition">The stored condition, which the reconciler saves again unchanged until there is a new
+/// result; null if the status has none.</param>
 internal sealed record StoredTrialRestore(TrialOutcome Outcome, V1Condition? Condition)
 {
     public static StoredTrialRestore Read(V1KvCluster cluster)
