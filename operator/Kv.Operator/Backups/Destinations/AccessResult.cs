@@ -6,7 +6,8 @@ internal enum AccessOutcome
     Passed,
     Failed,
 
-    /// <summary>The test cannot run, because the members' image is too old for it.</summary>
+    /// <summary>The test of a backup destination's permissions cannot run, because its Job uses the members' image,
+    /// which is too old for that test.</summary>
     NotTested,
 }
 

@@ -13,8 +13,8 @@ internal sealed record BackupFolder(ClusterLayout Layout, SnapshotDestination De
 {
     private const int TtlSeconds = 300;
 
-    /// <summary>How long a Job on the folder may run. The limit is short, because a new cluster's first scheduled
-    /// snapshot waits for the Job that lists the folder.</summary>
+    /// <summary>How long a Job that works on the backup folder may run. The limit is short, because a new cluster's
+    /// first scheduled snapshot waits for the Job that searches the folder for another cluster's snapshots.</summary>
     private static readonly TimeSpan RunMax = TimeSpan.FromMinutes(3);
 
     /// <summary>The service account of the folder's Jobs and pods; null to use that of the cluster's snapshot
@@ -28,7 +28,10 @@ internal sealed record BackupFolder(ClusterLayout Layout, SnapshotDestination De
 
     public string JobName(string what) => SnapshotNames.JobOf(Layout.Cluster, what);
 
-    /// <summary>Builds a Job that runs a subcommand of <c>kv-node snapshot</c> on the folder.</summary>
+    /// <summary>Builds a Job that runs a subcommand of <c>kv-node snapshot</c> on the cluster's backup
+    /// folder.</summary>
+    /// <param name="what">The end of the Job's name.</param>
+    /// <param name="command">The subcommand, followed by its flags.</param>
     public V1Job SnapshotCommand(string what, params string[] command) =>
         Job(what, ["snapshot", command[0], $"--in={Url}", .. command[1..]]);
 

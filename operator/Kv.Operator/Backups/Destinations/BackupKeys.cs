@@ -19,8 +19,8 @@ internal sealed record BackupKeys(string Secret, IReadOnlyList<string>? Held)
 
     private static readonly string[] SkippedLines = ["#", "AGE-PLUGIN-", "AGE-SECRET-KEY-PQ-"];
 
-    /// <summary>The message for the user if the Secret has no private key for any of the configured
-    /// recipients.</summary>
+    /// <summary>The message for the user if the Secret with the private keys fits none of the public keys (recipients)
+    /// for which backups are encrypted.</summary>
     public string Mismatch =>
         $"The Secret {Secret} has no private key for any of encryption.recipients, or its key " +
         $"{RestoreSource.IdentityKey} has an invalid line. Correct the Secret or the recipients.";
@@ -58,6 +58,8 @@ internal sealed record BackupKeys(string Secret, IReadOnlyList<string>? Held)
     /// <summary>Lists the public keys for which existing backups are encrypted, but which are no longer configured.
     /// Each entry says until when a backup needs the key, and whether the Secret cannot decrypt such a
     /// backup.</summary>
+    /// <param name="present">The public keys that are configured now.</param>
+    /// <param name="recipientsOf">Returns the public keys for which a backup is encrypted.</param>
     /// <param name="expiryOf">Returns when retention deletes a backup, or null if that is not known.</param>
     /// <returns>Null if no backup has such a key.</returns>
     public KvOldKeyStatus[]? FindOld<T>(
@@ -86,8 +88,8 @@ internal sealed record BackupKeys(string Secret, IReadOnlyList<string>? Held)
         return old.Length > 0 ? old : null;
     }
 
-    /// <summary>Returns one sentence for each old key that backups still need, to append to a condition's
-    /// message.</summary>
+    /// <summary>Returns one sentence for each encryption key that is no longer configured but that older backups still
+    /// need, to append to a condition's message.</summary>
     public string Describe(IEnumerable<KvOldKeyStatus>? old) => string.Concat(old?.Select(key =>
         $" Older backups need the private key of {key.Recipient} until " +
         (key.NeededUntil is { } time ? $"about {time:u}" : "they are deleted") +

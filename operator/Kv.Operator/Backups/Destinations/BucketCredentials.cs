@@ -57,8 +57,8 @@ internal static class BucketCredentials
             AllowedDestinations.FolderOf(current) == AllowedDestinations.FolderOf(own);
     }
 
-    /// <summary>Whether this is one of the two destinations of the cluster's schedule, and is known not to work.
-    /// </summary>
+    /// <summary>Whether this is the destination of the cluster's scheduled snapshots or of their copies, and is known
+    /// not to work. Its credentials are then not preferred to a KvSnapshot's own.</summary>
     private static bool IsFailing(V1KvCluster cluster, SnapshotDestination destination)
     {
         SnapshotScheduleSpec? schedule = cluster.Spec.Snapshots;

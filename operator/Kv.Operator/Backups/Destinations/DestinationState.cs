@@ -25,7 +25,8 @@ internal sealed record DestinationState(SnapshotDestination Destination, string 
 
     public IList<string> Recipients => Destination.Encryption?.Recipients ?? [];
 
-    /// <summary>A hash of both <see cref="AccessHash"/> and the public keys for which backups are encrypted.</summary>
+    /// <summary>A hash of both <see cref="AccessHash"/> and the public keys for which backups are encrypted. When it
+    /// changes, earlier backups no longer show that the present settings work.</summary>
     public string Hash => ShortHash.Of(string.Join('\n', [AccessHash, .. Recipients.Order(StringComparer.Ordinal)]));
 
     public static async Task<DestinationState> ReadAsync(
@@ -82,13 +83,15 @@ internal sealed record DestinationState(SnapshotDestination Destination, string 
     public bool HasWritten(V1KvSnapshot snapshot) => Matches(snapshot) && snapshot.Status.AccessHash == AccessHash;
 
     /// <summary>Whether a Job has shown that a successful snapshot can be read with the destination's present settings
-    /// and credentials, either by writing the snapshot with them or by passing the access test.</summary>
+    /// and credentials. Either the snapshot was written with them, or they have passed the test of their
+    /// permissions.</summary>
     public bool Reaches(V1KvSnapshot snapshot) =>
         HasWritten(snapshot) || (MayReach(snapshot) && Access?.Outcome == AccessOutcome.Passed);
 
-    /// <summary>Whether the access test has shown that the snapshot's file can be reached, or is still running and may
-    /// show it. For a claim the test proves nothing, because the claim may have been replaced by an empty one. The
-    /// exception is a snapshot of an operator before 10.4.0, which has no hash that could identify its claim.</summary>
+    /// <summary>Whether the test of the destination's permissions has shown that the snapshot's file can be reached, or
+    /// is still running and may show it. For a PersistentVolumeClaim the test proves nothing, because the claim may
+    /// have been replaced by an empty one. The test is accepted for a claim only if an operator before 10.4.0 took the
+    /// snapshot, because such a snapshot has no hash that could identify its claim.</summary>
     public bool MayReach(V1KvSnapshot snapshot)
     {
         if (!Matches(snapshot))

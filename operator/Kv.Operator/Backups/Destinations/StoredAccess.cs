@@ -4,15 +4,19 @@ using Kv.Operator.Clusters.Status;
 
 namespace Kv.Operator.Backups.Destinations;
 
-/// <summary>The result of the last access test of a schedule's destination. The conditions DestinationReady and
-/// CopyDestinationReady are the only place where the status stores those results, and this type translates the
-/// conditions.</summary>
-/// <param name="Condition">The stored condition, which is only written back while there is no new result.</param>
+/// <summary>The result of the last access test, in which a Job tries the permissions in a destination of a snapshot
+/// schedule. The status stores those results only in the conditions DestinationReady and CopyDestinationReady, and this
+/// type turns such a condition into a typed value.</summary>
+/// <param name="Condition">The stored condition, which the reconciler saves again unchanged until there is a new
+/// result.</param>
 internal sealed record StoredAccess(AccessResult Result, V1Condition Condition)
 {
     public const string RunningReason = "Checking";
 
-    /// <param name="type">The type of the condition that reports the test.</param>
+    /// <summary>Reads from the cluster's status the last result of the Job that tests the permissions in a backup
+    /// destination.</summary>
+    /// <param name="type">The type of the condition that reports the test: DestinationReady or
+    /// CopyDestinationReady.</param>
     /// <returns>Null if the destination has never been tested.</returns>
     public static StoredAccess? Read(V1KvCluster cluster, string type) =>
         StoredConditions.Find(cluster.Status, type) is { } condition ? Of(condition) : null;
@@ -36,8 +40,8 @@ internal sealed record StoredAccess(AccessResult Result, V1Condition Condition)
     public static bool IsDestinationFailing(V1KvCluster cluster) =>
         IsFailing(cluster, DestinationConditions.DestinationReady, DestinationConditions.BackupReady);
 
-    /// <summary>Whether the destination of the schedule's copies is known not to work: its access test has failed, and
-    /// the newest snapshot has no copy there either.</summary>
+    /// <summary>Whether spec.snapshots.copyTo, to which scheduled snapshots are copied, is known not to work: the test
+    /// of its permissions has failed, and the newest snapshot has no copy there either.</summary>
     public static bool IsCopyDestinationFailing(V1KvCluster cluster) =>
         IsFailing(cluster, DestinationConditions.CopyDestinationReady, DestinationConditions.CopyReady);
 
