@@ -7,11 +7,13 @@ using Kv.Operator.Sites.Sealing;
 
 namespace Kv.Operator.Backups.Restores;
 
-/// <summary>Decides the steps of a KvRestore that promotes a standby. The standby already has its data, so nothing is
-/// prepared. Only a switchover first waits for trials, which check that the site can run the members and write an
-/// archive. The KvRestore leaves AwaitingConfirmation in a single write of its status. That write either commits the
-/// promotion (phase Switching), or ends it and shows the key that lifts the source seal. The planner begins only a
-/// committed promotion.</summary>
+/// <summary>Decides the steps of a KvRestore that promotes a standby, so that it serves in place of its source, the
+/// cluster at another site whose archived log it has replayed. The standby already has its data, so nothing is
+/// prepared. Only a switchover (a promotion that first seals the source against writes, and so loses none) waits for
+/// trials, which check that the standby's site can run the members and archive their log.
+/// <para>The KvRestore leaves AwaitingConfirmation in a single write of its status. That write either commits the
+/// promotion (phase Switching), or ends it and shows the key that lifts the source's seal. The planner begins only a
+/// committed promotion.</para></summary>
 internal static class PromotionSteps
 {
     public const string Following = ConditionTypes.Following;
@@ -24,11 +26,12 @@ internal static class PromotionSteps
 
     private const string NotReady = "The standby is not ready for a switchover.";
 
-    /// <summary>How long a switchover waits for the trials of the standby's site, such as scheduling a pod for each
-    /// member. The time allows for an autoscaler to add a node.</summary>
+    /// <summary>How long a switchover (the planned promotion of a standby site) waits for the trials of that site, such
+    /// as scheduling a pod for each member. The time allows for an autoscaler to add a node.</summary>
     private static readonly TimeSpan TrialsMax = TimeSpan.FromMinutes(5);
 
-    /// <summary>Returns the message that says why the standby cannot be promoted, or null if it can.</summary>
+    /// <summary>Returns the message that says why a KvRestore cannot promote the standby to a serving cluster, or null
+    /// if it can.</summary>
     public static string? WhyRefused(RestoreContext context)
     {
         V1KvCluster cluster = context.Layout.Cluster;
@@ -38,8 +41,9 @@ internal static class PromotionSteps
         if (cluster.Status.Standby is not { Revision: not null } standby || StandbyRules.VolumeOf(context.View) is null)
             return $"The standby has no data yet. {state.FollowingMessage}";
 
-        // A missing operator login refuses every kind of promotion, because only the promotion itself can add that
-        // login to the data. The other problems that Promotable reports can be corrected afterwards.
+        // If the standby's data has no login for this operator, every kind of promotion is refused, because only the
+        // promotion itself can add that login. The other problems that the condition Promotable reports can be
+        // corrected afterwards.
         if (state.Promotability == Promotability.LacksLogin)
             return $"The operator could not manage the promoted cluster. {state.PromotabilityMessage}";
         if (context.From.Standby!.Mode != PromotionMode.Switchover)
@@ -55,10 +59,12 @@ internal static class PromotionSteps
             : "A switchover keeps the revision. Remove spec.newRevision.";
     }
 
-    /// <summary>Makes a switchover wait until the standby's site has passed its trials again. Nodes and buckets change,
-    /// so a switchover relies only on trials that were run for it. The trials start again once the cluster's status
-    /// names the switchover's KvRestore.</summary>
-    /// <returns>The step that reports the wait; null if the promotion may get its plan.</returns>
+    /// <summary>Makes a switchover (the planned promotion of a standby site) wait until that site has again passed its
+    /// trials, which check that it can run the members and archive their log. Nodes and buckets change, so a switchover
+    /// relies only on trials that were run for it. The trials start again once the cluster's status names the
+    /// switchover's KvRestore.</summary>
+    /// <returns>The step that reports the wait; null if the trials have passed, or if the promotion is not a
+    /// switchover.</returns>
     public static RestoreStep? AwaitTrials(RestoreContext context)
     {
         if (context.From.Standby!.Mode != PromotionMode.Switchover)
@@ -100,14 +106,16 @@ internal static class PromotionSteps
             basis);
     }
 
-    /// <summary>Returns the next step of a promotion whose plan is confirmed and still valid. The step commits the
-    /// promotion, unless a switchover must still wait for the source seal or for the standby to be ready.</summary>
+    /// <summary>Returns the next step of a standby's promotion whose plan is confirmed and still valid. The step
+    /// commits the promotion, unless a switchover must still wait for the standby to be ready, or for the seal with
+    /// which the cluster at the other site stops accepting writes.</summary>
     public static RestoreStep Commit(RestoreContext context) => AwaitedBeforeCommit(context) is { } awaited
         ? new RestoreStep(RestorePhase.AwaitingConfirmation, $"The plan is confirmed. {awaited}")
         : new RestoreStep(RestorePhase.Switching, "The standby is being promoted. That cannot be called off.");
 
-    /// <summary>Keeps a switchover in the phase Switching after the cluster's recovery has ended, until clients can
-    /// write to the promoted cluster.</summary>
+    /// <summary>Keeps the KvRestore of a switchover (the planned promotion of a standby site) in the phase Switching
+    /// after the first member has started on the standby's data, until clients can write to the promoted
+    /// cluster.</summary>
     /// <returns>The step that reports the wait; null if the KvRestore is not a switchover, or if the cluster takes
     /// writes.</returns>
     public static RestoreStep? AwaitWrites(RestoreContext context)
@@ -119,8 +127,9 @@ internal static class PromotionSteps
         return new RestoreStep(RestorePhase.Switching, $"The promoted cluster takes no writes yet. {step}");
     }
 
-    /// <summary>Returns the message that says what a confirmed switchover still waits for, or null if the promotion may
-    /// be committed.</summary>
+    /// <summary>Returns the message that says what a confirmed switchover to a standby site still waits for: the other
+    /// site's seal against writes, or the standby's readiness. The result is null if the standby may be promoted now,
+    /// which is always so for a drill or a forced promotion.</summary>
     private static string? AwaitedBeforeCommit(RestoreContext context)
     {
         if (SealRequest.IdOf(context.Restore) is not { } seal)
@@ -131,8 +140,8 @@ internal static class PromotionSteps
                 $"{context.Restore.Status.Plan!.SealRequest}. {StateOf(context).FollowingMessage}";
         }
 
-        // Promotable is checked again, because the store's users may have changed since the plan was made. Now that the
-        // source is sealed, they can no longer change.
+        // The condition Promotable is checked again, because the store's users may have changed since the plan was
+        // made. Now that the source cluster is sealed against writes, they can no longer change.
         StoredStandby state = StateOf(context);
         return state.Promotability == Promotability.Ready ? null : $"{NotReady} {state.PromotabilityMessage}";
     }
@@ -144,8 +153,8 @@ internal static class PromotionSteps
         return areTrialsPending && (age is null || age < TrialsMax);
     }
 
-    /// <summary>Returns the plan's warning for a drill or a forced promotion, neither of which first seals the
-    /// source.</summary>
+    /// <summary>Returns the warning in the plan of a standby's promotion that is a drill or is forced. Neither kind
+    /// first stops the writes of the cluster that the standby follows.</summary>
     private static string DescribeRisk(RestoreContext context)
     {
         if (context.From.Standby!.Mode == PromotionMode.Drill)

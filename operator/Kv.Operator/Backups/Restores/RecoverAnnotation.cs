@@ -22,8 +22,9 @@ internal sealed class RecoverAnnotation(IKubernetesClient client, ISnapshotEvent
     private const int HandledMax = 64;
     private const string HowToAskAgain = "Remove the annotation. To ask again, add another attempt=NUMBER to it.";
 
-    /// <summary>How long the annotation's confirmation is valid for a cluster that has a quorum. A later restore would
-    /// discard writes that the annotation's author did not know of.</summary>
+    /// <summary>How long the confirmation in a KvCluster's recover annotation is valid if the cluster has a quorum, and
+    /// so keeps taking writes. A later restore would discard writes that the annotation's author did not know
+    /// of.</summary>
     private static readonly TimeSpan ConsentMax = TimeSpan.FromHours(1);
 
     /// <summary>Takes the next step for the cluster's recover annotation: deletes an obsolete dry run, creates the
@@ -107,8 +108,9 @@ internal sealed class RecoverAnnotation(IKubernetesClient client, ISnapshotEvent
     }
 
     /// <summary>Builds status.archive.dryRun, which reports the dry run of a recover annotation that restores from the
-    /// archive. Without such a request the result is null, except that the stored value is kept during a recovery,
-    /// because a recovery that an earlier operator began reads its timeline from there.</summary>
+    /// cluster's log archive. Without such an annotation and its KvRestore the result is null, except that the stored
+    /// value is kept during a recovery. A recovery that an earlier release of the operator began reads from that value
+    /// which timeline (unbroken run of the log) to restore.</summary>
     private static KvDryRunStatus? DryRunOf(ClusterLayout layout, RecoveryRequest? request, V1KvRestore? restore)
     {
         KvClusterStatus cluster = layout.Cluster.Status;
@@ -164,6 +166,7 @@ internal sealed class RecoverAnnotation(IKubernetesClient client, ISnapshotEvent
 
     /// <summary>Sets spec.confirm of a KvRestore that waits for it, if the recover annotation's confirmation is still
     /// valid.</summary>
+    /// <param name="view">The cluster as its latest reconcile pass has seen it.</param>
     /// <returns>True if the KvRestore was confirmed by this call.</returns>
     private async Task<bool> TryConfirmAsync(
         ClusterLayout layout, PlanContext view, V1KvRestore restore, CancellationToken token)

@@ -7,8 +7,9 @@ using Kv.Operator.Clusters.Planning.Rules;
 
 namespace Kv.Operator.Backups.Restores;
 
-/// <summary>Decides whether a new KvRestore may be prepared. A refusal is final, so that a refused restore never starts
-/// later by itself. A cluster has one restore at a time, and therefore at most one volume with prepared data.</summary>
+/// <summary>Decides whether a new KvRestore may begin to prepare its data, which means restoring a backup onto a new
+/// volume. A refusal is final, so that a refused restore never starts later by itself. A cluster has one restore at a
+/// time, and therefore at most one volume with prepared data.</summary>
 internal static class RestoreAdmission
 {
     public const string IsCopy =
@@ -35,8 +36,11 @@ internal static class RestoreAdmission
         return awaited is null ? null : new RestoreStep(RestorePhase.Pending, $"Waiting for {awaited}.");
     }
 
-    /// <summary>Builds status.basis, which records the state of the cluster that a restore is prepared for. The restore
-    /// expires if the cluster departs from that state.</summary>
+    /// <summary>Builds a KvRestore's status.basis, which records the state of the cluster that the restore is prepared
+    /// for. The restore expires if the cluster departs from that state.</summary>
+    /// <param name="member">The member that will start on the restored data; null if it is not chosen yet.</param>
+    /// <param name="restored">The revision of the restored data; null if it is not known.</param>
+    /// <param name="takenAt">When the data had that revision; null if that is not known.</param>
     public static KvRestoreBasis BasisOf(
         RestoreContext context, string? member, long? restored = null, DateTime? takenAt = null)
     {
@@ -88,9 +92,9 @@ internal static class RestoreAdmission
         if (view.Desired.Problem is not null)
             return "the cluster's spec to be valid";
 
-        // An earlier KvRestore blocks this one, with two exceptions. A switchover whose recovery has ended only waits
-        // for its cluster to take writes, and must not block a restore that rescues that cluster. And a switch that may
-        // never finish can be replaced.
+        // An earlier KvRestore blocks this one, with two exceptions. A switchover whose standby is already promoted
+        // only waits for the cluster to take writes, and must not block a restore that rescues that cluster. And a
+        // KvRestore whose switch to the restored data may never finish can be replaced.
         bool IsInTheWay(V1KvRestore other) => other.Uid() != view.Observed.Record.LastRecovery?.RestoreUid &&
             (other.Status.Phase != RestorePhase.Switching || !RestoreChecks.IsReplaceable(view));
         if (earlier.FirstOrDefault(IsInTheWay) is { } first)

@@ -43,9 +43,10 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
         V1PodTemplateSpec pod = job.Spec.Template;
         VolumePreparation.AddSource(pod.Metadata!, pod.Spec!, pod.Spec!.Containers![0], context.Layout, source);
 
-        // With the variable KV_CLUSTER_REVISION, the Job waits until the archive has reached the cluster's revision.
-        // Without a working archiver that wait is pointless, except for beforeDeletionOf, because an incomplete archive
-        // could make the Job pick an earlier deletion of the key.
+        // With the variable KV_CLUSTER_REVISION, the Job waits until the archived log has reached the cluster's
+        // revision. Without a working archiver that wait is pointless. A restore to just before a key's deletion
+        // (beforeDeletionOf) waits anyway, because in an incomplete log the Job could pick an earlier deletion of that
+        // key.
         bool isArchiving = StoredArchive.Read(context.Layout.Cluster).IsAdvancing;
         if (context is { From.Archive: { } moment, ClusterRevision: { } revision } &&
             (isArchiving || moment.BeforeDeletionOf is not null))

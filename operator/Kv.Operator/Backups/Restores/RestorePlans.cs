@@ -26,8 +26,9 @@ internal static class RestorePlans
     {
         MemberContext[] survivors = RestoreChecks.Survivors(context.View);
 
-        // The survivors are sorted by how recent their log is. The first is chosen without being named only if it has
-        // answered, or if there is no other.
+        // The survivors, which are the members from which the cluster could be rebuilt, are sorted with the most recent
+        // log first. If the KvRestore names none, the first is chosen, but only if it has answered or there is no
+        // other.
         bool hasClearChoice = survivors is [_] or [{ Answer: not null }, ..];
         string? name = context.From.Survivor!.Member ?? (hasClearChoice ? survivors[0].Name : null);
         if (name is null)
@@ -88,6 +89,7 @@ internal static class RestorePlans
 
     /// <summary>Builds the plan that returns to the volumes that an earlier recovery took out of use. The plan uses the
     /// volume with the most recent log.</summary>
+    /// <param name="recovery">The number of that earlier recovery.</param>
     /// <param name="usable">The old volumes that could be read, each with the name of its member.</param>
     public static RestoreStep OfOldVolumes(
         RestoreContext context, int recovery, IReadOnlyList<(string Member, VolumeContents Contents)> usable)
@@ -108,8 +110,11 @@ internal static class RestorePlans
     public static string InstructionOf(KvRestorePlan plan) =>
         $"{plan.Summary} To carry it out, set spec.confirm to {plan.Id} before {plan.ExpiresAt:u}.";
 
-    /// <summary>Completes a plan from its summary, and returns the step that asks for its confirmation. The step is a
-    /// refusal instead if spec.newRevision is too low.</summary>
+    /// <summary>Completes a KvRestore's plan from its summary, and returns the step that asks the user to confirm the
+    /// plan. The step is a refusal instead if spec.newRevision is too low.</summary>
+    /// <param name="revision">The revision of the restored data; null if the plan names none.</param>
+    /// <param name="basis">The state of the cluster for which the plan is made; null to keep the one in the KvRestore's
+    /// status.</param>
     public static RestoreStep Offer(
         RestoreContext context, string summary, long? revision, KvRestoreBasis? basis = null)
     {
@@ -135,9 +140,10 @@ internal static class RestorePlans
         ? $"The cluster itself is at revision {revision}."
         : "No member answers, so the cluster's own revision is not known.";
 
-    /// <summary>Returns the sentences of a plan that say which writes will be lost. The lost revisions are counted only
-    /// if the backup has the cluster's current ID, because each restore makes the revision
-    /// jump.</summary>
+    /// <summary>Returns the sentences of a restore's plan that say which writes will be lost. The lost revisions are
+    /// counted only if the backup has the cluster's current ID, because each restore makes the revision jump.</summary>
+    /// <param name="revision">The backup's revision; null if it is not known.</param>
+    /// <param name="clusterId">The ID of the cluster from which the backup was taken.</param>
     private static string LossOf(RestoreContext context, long? revision, string? clusterId)
     {
         long? lost = context.ClusterRevision - revision;
@@ -150,6 +156,10 @@ internal static class RestorePlans
     }
 }
 
-/// <summary>The output of <c>kv-node archive restore</c>: the point in the archive that a Job has restored.</summary>
+/// <summary>The output of <c>kv-node archive restore</c>: the point in a cluster's archived log that a Job has
+/// restored.</summary>
+/// <param name="Timeline">The number of the unbroken run of the log that holds the point.</param>
+/// <param name="Keys">How many keys the restored data has.</param>
+/// <param name="Leases">How many leases the restored data has.</param>
 internal sealed record ArchivePoint(
     int Timeline, string? ClusterId, long Revision, DateTime Time, long Keys, int Leases, string? Warning = null);

@@ -106,8 +106,8 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         }
     }
 
-    /// <summary>Starts or follows the Job that restores a snapshot or the archive onto the member's volume. Once the
-    /// Job has succeeded, the returned step has the plan.</summary>
+    /// <summary>Starts or follows the Job that restores a snapshot or the archived log onto a future member's volume.
+    /// Once the Job has succeeded, the returned step has the plan that the user must confirm.</summary>
     private async Task<RestoreStep> FillAsync(RestoreContext context, string member, CancellationToken token)
     {
         V1KvSnapshot? snapshot = context.From.Snapshot is { Name: var name }
@@ -174,8 +174,9 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
                 return (null, problem.Message);
         }
 
-        // The bump is the amount that the restore adds to the snapshot's revision. An older image ignores NewRevision,
-        // so the bump alone must raise the revision above the cluster's.
+        // The bump is the amount that the restore adds to the snapshot's revision. An older kv-node image ignores the
+        // absolute revision in RestoreSource.NewRevision, so the bump alone must raise the revision above the
+        // cluster's.
         long restored = snapshot?.Status.Revision ?? 0;
         long bump = context.Restore.Spec.NewRevision is { } requested
             ? requested - restored
@@ -205,8 +206,9 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         await _logs.CreateAsync(context.Layout, member, token);
     }
 
-    /// <summary>Runs a Job on each volume that an earlier recovery took out of use, to learn what it holds. Once all
-    /// Jobs have ended, the returned step has the plan or says why there is none.</summary>
+    /// <summary>Runs a Job on each volume that an earlier recovery took out of use, to learn which of them has the most
+    /// recent log. Once all Jobs have ended, the returned step has the plan for returning to that volume's data, or
+    /// says why there is no such plan.</summary>
     private async Task<RestoreStep> InspectAsync(RestoreContext context, CancellationToken token)
     {
         ObservedVolume[] old =
@@ -257,8 +259,9 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         return RestoreStep.Refuse($"The cluster has no such old volumes. {OthersThan(recovery, old)}.");
     }
 
-    /// <summary>Returns a sentence that names the other recoveries that have left old volumes. A user cannot find their
-    /// numbers by counting, because a withdrawn restore also uses up a number.</summary>
+    /// <summary>Returns a sentence with the numbers of the cluster's recoveries, apart from the given one, that have
+    /// left old volumes to which a restore could return. A user cannot find those numbers by counting, because a
+    /// withdrawn restore also uses up a number.</summary>
     private static string OthersThan(int? recovery, ObservedVolume[] old) =>
         old.Select(volume => volume.FencedBy).Except([recovery]).Order().ToArray() is [_, ..] others
             ? $"Choose recovery {string.Join(" or ", others)} instead"

@@ -69,8 +69,9 @@ public sealed class RestoreReconciler(
                 return null;
         }
 
-        // There is work to do, so read the live objects. The pass's view is valid only for the same KvCluster object,
-        // and only with a status that was written for that object.
+        // There is work to do, so read the live objects. The view, which holds what the cluster's last reconcile pass
+        // has seen, is valid only for the same KvCluster object, and only with a status that was written for that
+        // object.
         V1KvCluster? cluster = await _live.FindAsync(@namespace, name, cancellationToken);
         if (cluster is null || cluster.Uid() != seen.Uid() || cluster.Status.ObservedUid != cluster.Uid())
             return null;
@@ -114,7 +115,8 @@ public sealed class RestoreReconciler(
         List<V1KvRestore> earlier = [];
         TimeSpan? requeueDelay = null;
 
-        // KvRestores that were already admitted, and so have a basis, come first. The others follow, oldest first.
+        // KvRestores that were already allowed to begin, and so have a status.basis, come first. The others follow,
+        // oldest first.
         IEnumerable<V1KvRestore> queue = restores
             .Where(each => !IsAtRest(each))
             .OrderBy(each => each.Status.Basis is null)
@@ -136,7 +138,9 @@ public sealed class RestoreReconciler(
             if (step.Phase == RestorePhase.AwaitingConfirmation && !RestoreReader.IsConfirmed(restore))
                 continue;
 
-            // A promotion is polled twice as often, because its source may be sealed, and then refuses all writes.
+            // A KvRestore that promotes a standby site is polled twice as often, to shorten the outage. The cluster at
+            // the other site may already be sealed (refuse all writes), so that no site takes writes until the
+            // promotion is done.
             TimeSpan pause = restore.Spec.From.Standby is null ? Recheck : Recheck / 2;
             if (restore.Status.ObservedGeneration == restore.Generation())
                 requeueDelay ??= pause;
@@ -203,8 +207,8 @@ public sealed class RestoreReconciler(
     }
 
     /// <summary>Derives a KvRestore's state from the cluster's status, once the cluster has begun to switch to the
-    /// restored data or a promotion is committed.</summary>
-    /// <returns>Null if the switch has not begun.</returns>
+    /// restored data, or once the promotion of a standby can no longer be called off.</summary>
+    /// <returns>Null if the KvRestore has reached neither of those points.</returns>
     private static RestoreStep? FollowSwitch(RestoreContext context)
     {
         (V1KvRestore restore, ClusterRecord record) = (context.Restore, context.View.Observed.Record);
@@ -274,8 +278,9 @@ public sealed class RestoreReconciler(
         await StatusWriter.SaveAsync(client, context.Layout.Cluster, changed => RecordPromotion(changed.Status), token);
         return PromotionSteps.AwaitTrials(context) ?? PromotionSteps.Plan(context, member);
 
-        // Reserves the member's number, and names the KvRestore in the cluster's status unless it is a drill. A new
-        // switchover also resets Promotable, so that it cannot rely on trials that ran before it.
+        // Reserves the number in the name of the standby's first member, and names the KvRestore in the cluster's
+        // status unless the promotion is a drill. A new switchover also resets the condition Promotable, so that it
+        // cannot rely on earlier tests of the standby's site.
         void RecordPromotion(KvClusterStatus status)
         {
             PromotionMode? mode = context.From.Standby!.Mode;
@@ -327,9 +332,10 @@ public sealed class RestoreReconciler(
             await _jobs.DeleteAsync(restore.Namespace(), restore.Uid(), token);
     }
 
-    /// <summary>Whether the next phase ends a switchover that has not been committed. Only then may the KvRestore show
-    /// the key that lifts the source seal and lets the source write again. The status must have been written for this
-    /// very object, because a status that a backup tool has copied from another object proves nothing.</summary>
+    /// <summary>Whether the next phase ends a switchover (the planned promotion of a standby site) that has not been
+    /// committed. Only in that case may the KvRestore show the key that lifts the other site's seal and lets that site
+    /// write again, because otherwise both sites could take writes. The status must have been written for this very
+    /// object, because a status that a backup tool has copied from another object proves nothing.</summary>
     private static bool CallsOffSwitchover(V1KvRestore restore, RestorePhase next)
     {
         bool isUndecided = restore.Status is { Phase: RestorePhase.AwaitingConfirmation, Plan.SealRequest: not null };

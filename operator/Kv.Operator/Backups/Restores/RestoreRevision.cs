@@ -61,9 +61,10 @@ internal static class RestoreRevision
             "one would miss events until you restart them.";
     }
 
-    /// <summary>Returns the highest revision that the restore's source is known to hold, or null if none is known. For
-    /// an archive this covers all timelines and not only the restored one, so that the restored cluster shares no
-    /// revision with any of them.</summary>
+    /// <summary>Returns the highest revision that the backup or volume being restored is known to hold, or null if none
+    /// is known. For a log archive this covers all timelines (unbroken runs of the log) and not only the restored one,
+    /// so that the restored cluster shares no revision with any of them.</summary>
+    /// <param name="restored">The revision of the restored data; null if it is not known yet.</param>
     private static long? HighestOfSource(RestoreContext context, long? restored) =>
         context.From.Archive is not null && context.Layout.Cluster.Status.Archive is { } archive
             ? new[] { restored, archive.UntilRevision, archive.EarlierTimelines?.Max(each => each.UntilRevision) }.Max()

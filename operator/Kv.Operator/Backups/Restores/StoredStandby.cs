@@ -4,15 +4,16 @@ using Kv.Operator.Clusters.Status;
 
 namespace Kv.Operator.Backups.Restores;
 
-/// <summary>Whether a standby's site is ready for the standby to be promoted.</summary>
+/// <summary>Whether a standby, which replays the archived log of a cluster at another site, is ready to be promoted to
+/// a serving cluster.</summary>
 internal enum Promotability
 {
-    /// <summary>The site has not been examined yet, or has a problem that can be corrected after a forced promotion.
-    /// </summary>
+    /// <summary>The standby's site has not been examined yet, or has a problem. Such a problem blocks a planned
+    /// switchover but not a forced promotion, because it can be corrected afterwards.</summary>
     NotReady,
 
-    /// <summary>The trials of the site have not ended yet. They check that the members' pods can be scheduled and that
-    /// the site can write its own archive.</summary>
+    /// <summary>The trials of the standby's site have not ended yet. They check that the members' pods can be
+    /// scheduled, and that the site can archive its own log once the standby is promoted.</summary>
     AwaitsTrials,
 
     /// <summary>The standby's data has no login with which this operator could manage the promoted cluster.</summary>
@@ -21,24 +22,27 @@ internal enum Promotability
     Ready,
 }
 
-/// <summary>What the controller of a standby has last found. The conditions Following and Promotable are the only place
-/// where the status stores that, and this type translates the two conditions.</summary>
+/// <summary>Whether a standby keeps up with the cluster at the other site, and whether it could be promoted to replace
+/// that cluster. The status stores those facts only in the conditions Following and Promotable, and this type turns the
+/// two conditions into typed values.</summary>
 internal sealed record StoredStandby
 {
-    /// <summary>Whether the standby keeps up with its source's archive.</summary>
+    /// <summary>Whether the standby keeps up with the archived log of its source, the cluster at the other
+    /// site.</summary>
     public bool IsFollowing { get; private init; }
 
-    /// <summary>The time since which the standby is known not to follow its source; null if it follows, or if that is
-    /// not known.</summary>
+    /// <summary>The time since which the standby is known not to keep up with the archived log of the cluster at the
+    /// other site; null if it keeps up, or if that is not known.</summary>
     public DateTime? NotFollowingSince { get; private init; }
 
-    /// <summary>The sentence that tells the user how the standby follows its source; empty if there is none.</summary>
+    /// <summary>The sentence that tells the user how well the standby keeps up with the cluster at the other site;
+    /// empty if there is none.</summary>
     public string FollowingMessage { get; private init; } = "";
 
     public Promotability Promotability { get; private init; }
 
-    /// <summary>The sentence that tells the user whether the standby can be promoted; empty if there is none.
-    /// </summary>
+    /// <summary>The sentence that tells the user whether the standby can be promoted to a serving cluster; empty if
+    /// there is none.</summary>
     public string PromotabilityMessage { get; private init; } = "";
 
     public static StoredStandby Read(V1KvCluster cluster)
