@@ -51,18 +51,21 @@ internal sealed class AutomaticRuns(IKubernetesClient client, ISnapshotEvents ev
         return true;
     }
 
-    /// <summary>Whether the operator itself has probably created a snapshot. A manifest that a user has copied from a
-    /// snapshot has another name, or still has the annotation with that snapshot's status.</summary>
+    /// <summary>Whether the operator itself has probably created a KvSnapshot. If a user has instead copied the
+    /// manifest of an automatic KvSnapshot, the result has a name that the operator would not choose, or still has the
+    /// annotation with the original's status.</summary>
     private static bool LooksAutomatic(V1KvSnapshot snapshot, V1KvCluster cluster) =>
         snapshot.GetAnnotation(SnapshotNames.Record) is null && RunNames.IsAutomatic(snapshot.Name(), cluster.Name());
 
-    /// <summary>Returns the label of an automatic snapshot that this snapshot may carry; null if the snapshot may carry
-    /// none.</summary>
+    /// <summary>Returns the label that marks this KvSnapshot as scheduled, as taken before an upgrade, or as a copy, if
+    /// the operator has asked for such a snapshot. The result is null if the KvSnapshot may carry none of those
+    /// labels.</summary>
     private async Task<string?> FindEarnedLabelAsync(
         V1KvSnapshot snapshot, KvClusterStatus? status, CancellationToken token)
     {
         // Any copy of a finished scheduled snapshot may carry the label, because retention counts all copies of one
-        // snapshot as one. The exception is the copy of a restored snapshot, which the schedule never makes.
+        // snapshot as one. The exception is the copy of a KvSnapshot that a backup tool or an import has restored,
+        // because the schedule never makes such a copy.
         if (snapshot.Spec.CopyOf is { } name)
         {
             V1KvSnapshot? original = await client.GetAsync<V1KvSnapshot>(name, snapshot.Namespace(), token);

@@ -13,8 +13,12 @@ namespace Kv.Operator.Backups.Schedules;
 /// that a restore has since replaced. The newest snapshot must also be readable with the present destination and
 /// Secrets.</summary>
 /// <param name="cluster">A cluster with a snapshot schedule.</param>
+/// <param name="target">The schedule's destination, with the result of the test of its permissions.</param>
+/// <param name="keys">The keys with which a restore could decrypt the snapshots.</param>
 internal sealed class BackupCondition(V1KvCluster cluster, DestinationState target, BackupKeys keys, DateTimeOffset now)
 {
+    /// <summary>Assesses whether the schedule has a recent, verified snapshot that can still be read, for the condition
+    /// BackupReady.</summary>
     /// <param name="snapshots">All snapshots of the schedule.</param>
     /// <param name="staleAt">The time at which the newest verified snapshot becomes too old; null if it never does.
     /// </param>
@@ -72,7 +76,7 @@ internal sealed class BackupCondition(V1KvCluster cluster, DestinationState targ
         .Where(each => since is null || each.Status.StartedAt >= since).MaxBy(SnapshotReport.TimeOf);
 
     /// <summary>Returns the snapshot that has ended last if that snapshot has failed or could not be verified;
-    /// otherwise null. Restored snapshots do not count.</summary>
+    /// otherwise null. KvSnapshots that a backup tool or an import has restored do not count.</summary>
     public static V1KvSnapshot? FindFailure(IEnumerable<V1KvSnapshot> snapshots)
     {
         V1KvSnapshot? last = snapshots.Where(each => SnapshotReport.IsOver(each) && each.Status.Restored != true)

@@ -7,11 +7,13 @@ using Kv.Operator.Clusters.Configuration;
 namespace Kv.Operator.Backups.Schedules;
 
 /// <summary>All KvSnapshots that name a cluster, and the three groups among them to which retention applies separately:
-/// the scheduled snapshots, the snapshots before upgrades, and the copies.</summary>
+/// the scheduled snapshots, the snapshots before upgrades, and the copies of scheduled snapshots in a second
+/// destination.</summary>
 internal sealed record ClusterSnapshots(
     V1KvSnapshot[] All, V1KvSnapshot[] Scheduled, V1KvSnapshot[] Upgrades, V1KvSnapshot[] Copies)
 {
-    /// <summary>The names that the snapshots of other clusters have taken in the namespace.</summary>
+    /// <summary>The names that the KvSnapshots of other clusters have taken in the namespace, and that this cluster's
+    /// schedule therefore cannot use.</summary>
     public IReadOnlyList<string> ForeignNames { get; private init; } = [];
 
     /// <summary>Sorts the snapshots of a namespace into the groups of one cluster. The groups exclude the snapshots of
@@ -32,14 +34,15 @@ internal sealed record ClusterSnapshots(
         };
     }
 
-    /// <summary>Returns the newest good snapshot of each group that the present keys can decrypt. Retention spares
-    /// these snapshots, because the later snapshots may be encrypted for a key that is lost.</summary>
+    /// <summary>Returns the newest verified snapshot that the present private keys can decrypt, from each of three
+    /// groups: scheduled snapshots, snapshots before upgrades, and copies. Retention spares these snapshots, because
+    /// the later snapshots may be encrypted for a key that is lost.</summary>
     public IEnumerable<V1KvSnapshot> LastReadable(BackupKeys keys) => new[] { Scheduled, Upgrades, Copies }
         .Select(group => BackupCondition.FindNewest(group.Where(each => !keys.Lack(BackupKeys.RecipientsOf(each)))))
         .OfType<V1KvSnapshot>();
 
-    /// <summary>Lists the keys that are no longer recipients but are still needed for existing snapshots, with the time
-    /// until which each key is needed. Returns null if there are no such keys.</summary>
+    /// <summary>Lists the encryption keys that the schedule no longer names but that existing snapshots still need,
+    /// with the time until which each key is needed. Returns null if there are no such keys.</summary>
     /// <param name="runs">The times of the schedule's coming runs. The result assumes that these runs succeed.</param>
     public KvOldKeyStatus[]? FindOldKeys(SnapshotScheduleSpec spec, BackupKeys keys, IEnumerable<DateTime> runs)
     {

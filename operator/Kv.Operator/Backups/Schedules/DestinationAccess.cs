@@ -21,8 +21,9 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
 
     private readonly FolderJobs _jobs = new(client, clock);
 
-    /// <summary>Notes in the schedule's status which attempts need no further test, and which settings have a result.
-    /// </summary>
+    /// <summary>Notes in the schedule's status how far the tests of the destinations' permissions have come.
+    /// AccessChecked lists the attempts that are finished, so that their Jobs do not run again. AccessReported lists
+    /// the settings that have a result, which stays in force while a test is repeated.</summary>
     public static void Record(KvScheduleStatus status, AccessTest[] tests)
     {
         string[] settled = [.. tests.Where(test => test.Step.Recheck is null).Select(test => test.Attempt)];
@@ -32,7 +33,10 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
         status.AccessReported = reported.Length > 0 ? reported : null;
     }
 
-    /// <returns>The test of the destination, followed by that of the copies' destination if there is one.</returns>
+    /// <summary>Starts or follows the Jobs that test the permissions in the schedule's destinations.</summary>
+    /// <param name="found">The cluster's KvSnapshots. A newly failed snapshot makes the test run again.</param>
+    /// <returns>The test of spec.snapshots.destination, followed by that of spec.snapshots.copyTo if that is
+    /// set.</returns>
     public async Task<AccessTest[]> CheckAsync(ClusterLayout layout, ClusterSnapshots found, CancellationToken token)
     {
         SnapshotScheduleSpec spec = layout.Spec.Snapshots!;
@@ -107,7 +111,7 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
     }
 }
 
-/// <summary>The state of the access test for one destination.</summary>
+/// <summary>The state of the access test, in which a Job tries the permissions in one backup destination.</summary>
 /// <param name="Target">The destination, with the result of the test.</param>
 /// <param name="Hash">The hash of all settings and credentials on which the result depends.</param>
 /// <param name="Attempt">A hash that changes with those settings, and also with each failed snapshot. The test runs

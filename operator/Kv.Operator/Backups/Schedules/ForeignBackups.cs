@@ -26,8 +26,9 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
     private readonly SnapshotPrerequisites _prerequisites = new(client);
     private readonly JobRunner _jobs = new(client, clock);
 
-    /// <summary>Whether the schedule's present destination has yet to be searched. Scheduled snapshots wait for that
-    /// search. A search that has failed is due again before each run of the schedule.</summary>
+    /// <summary>Whether the schedule's present destination has yet to be searched for another cluster's snapshots.
+    /// Scheduled snapshots wait for that search, because its result decides whether they go to a subfolder. A search
+    /// that has failed is due again before each run of the schedule.</summary>
     public static bool IsUndecided(ClusterLayout layout)
     {
         if (layout.Spec.Snapshots is null || layout.Cluster.Status is not { ClusterId: not null } status)
@@ -48,9 +49,11 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
         IsUndecided(layout) ||
         StoredForeignBackups.Read(layout.Cluster).Result is ForeignSearch.Running or ForeignSearch.Failed;
 
-    /// <summary>Starts the search or reads its result, if a search is due.</summary>
-    /// <param name="status">The status to save. This method sets the time and the destination of the last search in it.
-    /// </param>
+    /// <summary>Starts the search of the schedule's folder for another cluster's snapshots, or reads its result, if a
+    /// search is due.</summary>
+    /// <param name="target">The schedule's present destination.</param>
+    /// <param name="status">The status to save. This method sets the time and the destination of the last search in
+    /// it.</param>
     public async Task<DestinationCheck> CheckAsync(
         ClusterLayout layout, DestinationState target, KvScheduleStatus status, CancellationToken cancellationToken)
     {
@@ -70,8 +73,9 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
         return check with { Result = running.Result, Condition = running.Condition };
     }
 
-    /// <summary>Whether a cluster that has never been searched needs a search: it has taken no scheduled snapshot yet,
-    /// and has started from copied volumes or without any data.</summary>
+    /// <summary>Whether a cluster's backup folder needs a first search for another cluster's snapshots. It does if the
+    /// cluster has had no scheduled snapshot and no recovery yet, and has started from copied volumes or without any
+    /// data.</summary>
     private static bool NeedsFirstSearch(ClusterLayout layout, KvClusterStatus status)
     {
         if (status.Snapshots?.LastSuccess is not null || status.LastRecovery is not null)
@@ -176,8 +180,8 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
             $"{cluster.Status.ClusterId}.");
     }
 
-    /// <summary>Reports a search that has failed. If an earlier search has found another cluster's snapshots in the
-    /// same destination, that result stays.</summary>
+    /// <summary>Reports that the search for another cluster's snapshots has failed. If an earlier search has found such
+    /// snapshots in the same destination, that result stays.</summary>
     private DestinationCheck Failed(V1KvCluster cluster, string cause)
     {
         var stored = StoredForeignBackups.Read(cluster);
@@ -186,6 +190,8 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
             : Report(cluster, ForeignSearch.Failed, $"could not be checked for earlier snapshots. {cause}");
     }
 
+    /// <summary>Builds a new result of the search for another cluster's snapshots, with the condition that reports
+    /// it.</summary>
     /// <param name="text">The rest of a message that begins with the name of the destination.</param>
     private DestinationCheck Report(V1KvCluster cluster, ForeignSearch result, string text)
     {
@@ -210,7 +216,8 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
 /// running.</param>
 internal sealed record DestinationCheck(ForeignSearch Result, V1Condition? Condition, DateTime? CheckedAt)
 {
-    /// <summary>Whether this reconcile has produced the result, instead of taking it from the stored status.</summary>
+    /// <summary>Whether this reconcile has produced the result of the search for another cluster's snapshots, instead
+    /// of taking that result from the stored status.</summary>
     public bool IsNew { get; init; }
     /// <summary>The finished Job, which is deleted once its result is saved in the status; null if there is no such
     /// Job.</summary>

@@ -44,8 +44,10 @@ public static class Retention
     }
 
     /// <summary>Predicts when a successful snapshot will expire, on the assumption that the coming runs succeed.
-    /// Returns null if the retention deletes nothing, or if the coming runs are too few to push the snapshot out.
-    /// </summary>
+    /// Returns null if the retention deletes nothing, if the coming runs are too few to push the snapshot out, or if
+    /// keepFor ends after the largest possible date.</summary>
+    /// <param name="group">The snapshots that count towards keepLast together with this snapshot.</param>
+    /// <param name="runs">The times of the schedule's coming runs.</param>
     public static DateTime? ExpiryOf(
         V1KvSnapshot snapshot, IEnumerable<V1KvSnapshot> group, SnapshotRetention? retention, DateTime[] runs)
     {
@@ -69,8 +71,9 @@ public static class Retention
 
     private static bool IsRestored(V1KvSnapshot snapshot) => snapshot.Status?.Restored == true;
 
-    /// <summary>Returns the snapshots that count towards keepLast. A change of the settings repeats the copy of a
-    /// snapshot, and only the first copy of each snapshot counts.</summary>
+    /// <summary>Returns the snapshots that count towards the retention rule keepLast. A snapshot can have several
+    /// copies in the second destination, because a change of the settings makes the operator copy it again. Only the
+    /// first of those copies counts.</summary>
     private static IEnumerable<V1KvSnapshot> Counted(IEnumerable<V1KvSnapshot> snapshots) => snapshots
         .Where(each => SnapshotReport.IsGood(each) && !IsRestored(each) && !SchedulePlan.IsExtraRun(each))
         .GroupBy(each => each.Spec.CopyOf ?? each.Name())

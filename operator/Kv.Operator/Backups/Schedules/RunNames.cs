@@ -25,6 +25,8 @@ internal static partial class RunNames
         return $"{cluster.Name()}-{due.UtcDateTime:yyyyMMdd-HHmm}-{Convert.ToHexStringLower(hash.AsSpan(0, 2))}";
     }
 
+    /// <summary>Returns the name of a snapshot that the schedule takes outside its cron expression: as a retry, after a
+    /// change of the settings, or after a restore.</summary>
     /// <param name="number">Tells apart the runs that start in the same minute.</param>
     public static string OfIrregularRun(V1KvCluster cluster, DateTimeOffset time, RunKind kind, int number)
     {
@@ -38,8 +40,10 @@ internal static partial class RunNames
         return $"{OfRegularRun(cluster, time)}-{letter}{number}";
     }
 
-    /// <param name="number">1 for the first copy of a snapshot, and a higher number for each repetition of that copy.
-    /// </param>
+    /// <summary>Returns the name of the KvSnapshot that copies a scheduled snapshot to the second
+    /// destination.</summary>
+    /// <param name="number">1 for the first copy of a snapshot, and a higher number for each repetition of that
+    /// copy.</param>
     public static string OfCopy(V1KvSnapshot original, int number) =>
         number == 1 ? $"{original.Name()}-copy" : $"{original.Name()}-copy{number}";
 

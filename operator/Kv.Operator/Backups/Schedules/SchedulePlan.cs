@@ -33,7 +33,12 @@ internal sealed record SchedulePlan(
 
     private static readonly TimeSpan BetweenRunsMin = TimeSpan.FromMinutes(1);
 
+    /// <summary>Decides which snapshot of a cluster's schedule is due and which snapshots are to be deleted, without
+    /// making any request.</summary>
     /// <param name="cluster">A cluster with a snapshot schedule.</param>
+    /// <param name="found">The cluster's existing KvSnapshots.</param>
+    /// <param name="target">The schedule's destination, with the result of the test of its permissions.</param>
+    /// <param name="keys">The keys with which a restore could decrypt the snapshots.</param>
     public static SchedulePlan Make(
         V1KvCluster cluster, ClusterSnapshots found, DestinationState target, BackupKeys keys, DateTimeOffset now)
     {
@@ -134,8 +139,8 @@ internal sealed record SchedulePlan(
         }
     }
 
-    /// <summary>Records a run outside the cron expression in the status, if the last run has failed or the settings
-    /// have changed since the newest snapshot.</summary>
+    /// <summary>Records in the schedule's status that a snapshot is to be taken outside the cron expression, if the
+    /// last snapshot has failed, or if the destination's settings have changed since the newest snapshot.</summary>
     /// <returns>The time of such a run if it is needed but not due yet; otherwise null.</returns>
     private static DateTimeOffset? StartUnscheduled(
         V1KvCluster cluster,
@@ -183,8 +188,9 @@ internal sealed record SchedulePlan(
         return !(isAccessTestEnough && target.MayReach(newest));
     }
 
-    /// <summary>Records in the status the run that is due, if there is one. After a restore, an extra run comes before
-    /// any regular run.</summary>
+    /// <summary>Records in the schedule's status the name of the snapshot that is due, if there is one. After a restore
+    /// of the cluster, an extra snapshot comes before any that the cron expression asks for.</summary>
+    /// <param name="mayStart">Whether the schedule is active and has no unfinished snapshot.</param>
     private static void Start(
         V1KvCluster cluster, CronSchedule cron, KvScheduleStatus status, bool mayStart, DateTimeOffset now)
     {

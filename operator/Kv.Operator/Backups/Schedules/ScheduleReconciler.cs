@@ -97,7 +97,8 @@ public sealed class ScheduleReconciler(
         if (cluster.Spec.Paused != true)
             await DeleteUnwantedAsync(layout, plan, copies, snapshots.LastReadable(keys), token);
 
-        // A new run waits for a search that has no result, so that search must be started or read again soon.
+        // A new snapshot waits until the destination has been searched for another cluster's snapshots. If that search
+        // has no result, it must be started or read again soon.
         bool runAwaitsSearch = startsRun && search.Result is ForeignSearch.Running or ForeignSearch.Failed;
         TimeSpan delay = search.Recheck ?? (runAwaitsSearch ? Soon : PauseAfter(plan, copies, cluster));
         return steps.Select(step => step.Recheck).Append(delay).Min();

@@ -16,6 +16,9 @@ namespace Kv.Operator.Backups.Schedules;
 /// </param>
 /// <param name="Missing">The copy of the newest snapshot if that copy has to be created or repeated now; otherwise
 /// null.</param>
+/// <param name="Misplaced">The pending copies that are deleted, because they or their originals name an earlier
+/// destination.</param>
+/// <param name="Expired">The copies that retention no longer keeps.</param>
 /// <param name="Originals">The names of the snapshots from which unfinished copies still read.</param>
 internal sealed record ScheduledCopies(
     V1Condition? Condition,
@@ -26,7 +29,8 @@ internal sealed record ScheduledCopies(
 {
     public const string ConditionType = DestinationConditions.CopyReady;
 
-    /// <summary>Whether the newest snapshot has a verified copy, or needs no copy.</summary>
+    /// <summary>Whether the newest scheduled snapshot has a verified copy in spec.snapshots.copyTo, or needs no
+    /// copy.</summary>
     public bool IsUpToDate { get; private init; } = true;
 
     public static ScheduledCopies Plan(
@@ -86,8 +90,9 @@ internal sealed record ScheduledCopies(
         return SnapshotStorage.LocationIn(copy, $"{(isSeparate ? subfolder : "")}{copy.Name()}{source.Ending}");
     }
 
-    /// <summary>Whether a finished copy must be made again. A successful copy is repeated if it cannot be read with the
-    /// present settings. A failed copy is repeated when the settings have changed, or when its retry is due.</summary>
+    /// <summary>Whether a snapshot must be copied to the second destination again, although this copy has finished. A
+    /// successful copy is repeated if it cannot be read with the present settings. A failed copy is repeated when the
+    /// settings have changed, or when its retry is due.</summary>
     private static bool MustRepeat(V1KvSnapshot copy, DestinationState target, DateTimeOffset now)
     {
         if (copy.Status.Phase == SnapshotReport.Done)

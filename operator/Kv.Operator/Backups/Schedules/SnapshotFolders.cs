@@ -11,7 +11,10 @@ namespace Kv.Operator.Backups.Schedules;
 /// there, and a restore of the newest snapshot would then miss the other cluster's data.</summary>
 internal sealed class SnapshotFolders(IKubernetesClient client)
 {
-    /// <returns>The snapshot's location in the subfolder; null for the usual location.</returns>
+    /// <summary>Decides whether an automatic snapshot goes to a subfolder that is named after the cluster's ID, because
+    /// the usual folder may hold another cluster's snapshots.</summary>
+    /// <returns>The snapshot's location in the subfolder. The result is null for the usual folder, for a snapshot that
+    /// is neither scheduled nor taken before an upgrade, and for one that has already started.</returns>
     public async Task<string?> FindSeparateLocationAsync(
         V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken)
     {
@@ -29,21 +32,23 @@ internal sealed class SnapshotFolders(IKubernetesClient client)
         if (scheduled.Any(each => HasUsedSubfolder(each, id)))
             return separate;
 
-        // A search that has not finished does not show that the folder is free. But a cluster that already writes to
-        // the usual folder stays there, because a move would protect nothing and would split its snapshots.
+        // An unfinished or failed search for another cluster's snapshots does not show that the folder has none. But a
+        // cluster that already writes to the usual folder stays there, because a move would protect nothing and would
+        // split its snapshots.
         bool usesUsualFolder = scheduled.Any(each => IsEarlierAtSamePlace(each, snapshot, layout.Cluster));
         return ForeignBackups.IsUnknown(layout) && !usesUsualFolder ? separate : null;
     }
 
-    /// <summary>Whether a snapshot has been written to the subfolder of this cluster ID. A snapshot that has failed
-    /// does not count, because wrong credentials fail both the search and the first snapshot, and the cluster should
-    /// use the usual folder once the credentials are corrected.</summary>
+    /// <summary>Whether a snapshot has been written to the subfolder of this cluster ID. A failed snapshot does not
+    /// count. Wrong credentials fail both the first snapshot and the search for another cluster's snapshots, and the
+    /// cluster should use the usual folder once the credentials are corrected.</summary>
     private static bool HasUsedSubfolder(V1KvSnapshot snapshot, string clusterId) =>
         snapshot.Status is { Phase: not SnapshotReport.Failed } status &&
         status.Location == SnapshotStorage.SeparateLocationOf(snapshot, clusterId);
 
-    /// <summary>Whether this very KvCluster has completed the other snapshot in the new snapshot's destination.
-    /// </summary>
+    /// <summary>Whether <paramref name="other"/> is a verified snapshot in the same destination as the new
+    /// <paramref name="snapshot"/>, and was completed after this KvCluster was created. Such a snapshot shows that the
+    /// cluster already writes there.</summary>
     private static bool IsEarlierAtSamePlace(V1KvSnapshot other, V1KvSnapshot snapshot, V1KvCluster cluster)
     {
         if (!SnapshotReport.IsGood(other))

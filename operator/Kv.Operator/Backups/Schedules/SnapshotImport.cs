@@ -27,8 +27,8 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
 
     private readonly FolderJobs _jobs = new(client, clock);
 
-    /// <summary>Starts the Job that lists the next page, or creates the KvSnapshots for a page that has been listed.
-    /// </summary>
+    /// <summary>Advances the import of the snapshot files that already exist in the schedule's destination: starts the
+    /// Job that lists the next page of files, or creates the KvSnapshots for a page that has been listed.</summary>
     /// <param name="status">The status to save. This method sets the progress of the import in it.</param>
     public async Task<FolderStep> AdvanceAsync(
         ClusterLayout layout, DestinationState target, KvScheduleStatus status, CancellationToken cancellationToken)

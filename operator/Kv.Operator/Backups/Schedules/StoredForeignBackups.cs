@@ -8,10 +8,12 @@ namespace Kv.Operator.Backups.Schedules;
 /// <summary>The state of the search for another cluster's snapshots in the folder of a schedule.</summary>
 internal enum ForeignSearch
 {
-    /// <summary>The cluster needs no search, or its first search has not ended.</summary>
+    /// <summary>The cluster needs no search for another cluster's snapshots, or its first such search has not
+    /// ended.</summary>
     NoResult,
 
-    /// <summary>The destination has changed, and the new destination is being searched.</summary>
+    /// <summary>The schedule's destination has changed, and the new destination is being searched for another cluster's
+    /// snapshots.</summary>
     Running,
 
     /// <summary>The search has failed, so the folder may or may not hold another cluster's snapshots.</summary>
@@ -21,10 +23,14 @@ internal enum ForeignSearch
     NoneFound,
 }
 
-/// <summary>The result of the last search for another cluster's snapshots. The condition ForeignBackups is the only
-/// place where the status stores that result, and this type translates the condition.</summary>
+/// <summary>The result of the last search for another cluster's snapshots in the folder of this cluster's snapshot
+/// schedule. A lost cluster of the same name may have left its backups there. If so, new snapshots go to a subfolder,
+/// so that a restore of the newest snapshot still finds the lost cluster's data.
+/// <para>The status stores the result only in the condition ForeignBackups, and this type turns that condition into
+/// typed values.</para></summary>
 /// <param name="IsCurrent">Whether the search has ended, and was made in the schedule's present destination.</param>
-/// <param name="Condition">The stored condition, which is only written back while there is no new result.</param>
+/// <param name="Condition">The stored condition, which the reconciler saves again unchanged until there is a new
+/// result; null if the status has none.</param>
 internal sealed record StoredForeignBackups(ForeignSearch Result, bool IsCurrent, V1Condition? Condition)
 {
     public const string ConditionType = ConditionTypes.ForeignBackups;

@@ -5,12 +5,13 @@ using Kv.Operator.Clusters.Status;
 
 namespace Kv.Operator.Backups.Schedules;
 
-/// <summary>How far the import of existing snapshots from a destination has come. The condition SnapshotsImported is
-/// the only place where the status stores that the import is complete, and this type translates the condition.
-/// </summary>
+/// <summary>How far the operator has come with creating KvSnapshots for the files that already exist in a destination.
+/// The status stores that this import is complete only in the condition SnapshotsImported, and this type turns the
+/// condition into typed values.</summary>
 /// <param name="HasBegun">Whether an import from this destination has begun. An import from an earlier destination does
 /// not count.</param>
-/// <param name="Condition">The stored condition, which is only written back once the import is complete.</param>
+/// <param name="Condition">The stored condition, which the reconciler saves again unchanged once the import is
+/// complete; null if the status has none.</param>
 internal sealed record StoredImport(bool HasBegun, bool IsComplete, V1Condition? Condition)
 {
     public const string ConditionType = ConditionTypes.SnapshotsImported;
