@@ -53,8 +53,10 @@ internal sealed class SnapshotAdoption(
         return createdAt < cluster.CreationTimestamp() + RestoreTime && createdAt < availableSince;
     }
 
-    /// <summary>Writes the first status of a restored KvSnapshot, from its record if it has one.</summary>
-    /// <param name="owner">The owner that is stored beside the file; null unless a Job has reported it.</param>
+    /// <summary>Writes the first status of a KvSnapshot that a backup tool has restored, from the copy of the status in
+    /// its annotation if it has one.</summary>
+    /// <param name="owner">The UID of the KvSnapshot that wrote the file, which is stored beside the file; null unless
+    /// a Job has reported it.</param>
     /// <returns>The requeue delay.</returns>
     public async Task<TimeSpan?> BeginAsync(V1KvSnapshot snapshot, string? owner, CancellationToken cancellationToken)
     {

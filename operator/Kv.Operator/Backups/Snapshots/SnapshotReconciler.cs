@@ -259,9 +259,10 @@ public sealed class SnapshotReconciler(
         return Soon;
     }
 
-    /// <summary>Records the result of a Job that has succeeded. A copy fails here if its SHA-256 differs from the one
-    /// in the original KvSnapshot's status. The Job cannot detect that, because it compares the copy only with the
-    /// label file beside the original, which can be replaced together with the original.</summary>
+    /// <summary>Records the result of a snapshot's Job that has succeeded. A KvSnapshot with spec.copyOf fails here if
+    /// its SHA-256 differs from the one in the original KvSnapshot's status. The Job cannot detect that, because it
+    /// compares the copy only with the checksum in a small file beside the original, which can be replaced together
+    /// with the original.</summary>
     private async Task FinishAsync(V1KvSnapshot snapshot, JobResult result, CancellationToken cancellationToken)
     {
         V1KvSnapshot? original = await FindOriginalAsync(snapshot, cancellationToken);
@@ -277,8 +278,9 @@ public sealed class SnapshotReconciler(
         await _writer.FinishAsync(snapshot, result, done, cancellationToken);
     }
 
-    /// <summary>Handles a Job that has found another owner's file at the snapshot's location. Retrying the Job would
-    /// not help, so the KvSnapshot either adopts the file or fails.</summary>
+    /// <summary>Handles a Job that has found another KvSnapshot's file at the snapshot's location. Retrying the Job
+    /// would not help, so this KvSnapshot either takes the file over or fails.</summary>
+    /// <param name="owner">The UID of the KvSnapshot that wrote the existing file.</param>
     private async Task<TimeSpan?> ResolveCollisionAsync(
         V1KvSnapshot snapshot, V1KvCluster? cluster, V1Job job, string owner, CancellationToken cancellationToken)
     {

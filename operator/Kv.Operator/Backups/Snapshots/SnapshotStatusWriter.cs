@@ -39,6 +39,8 @@ internal sealed class SnapshotStatusWriter(IKubernetesClient client, ISnapshotEv
     }
 
     /// <summary>Sets the phase Done, and copies the Job's result into the KvSnapshot's status.</summary>
+    /// <param name="answer">The result that the Job has reported, such as the file's revision, size and
+    /// checksum.</param>
     /// <param name="message">The status message, which is used only if the Job has verified the snapshot.</param>
     public Task<V1KvSnapshot> FinishAsync(
         V1KvSnapshot snapshot, JobResult answer, string message, CancellationToken cancellationToken)

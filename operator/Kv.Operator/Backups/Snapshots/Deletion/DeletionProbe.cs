@@ -24,6 +24,7 @@ internal static class DeletionProbe
     // depending on the Kubernetes version.
     private const string DefinitionTerminating = "custom resource definition is terminating";
 
+    /// <summary>Finds out whether an object is being deleted by itself, or with its namespace or its CRD.</summary>
     /// <exception cref="KubernetesException">The dry run failed with an error that does not show why the object is
     /// being deleted.</exception>
     public static async Task<DeletionScope> AskAsync<TEntity>(

@@ -29,6 +29,8 @@ internal sealed class DeletionWithFinalizer(
     private readonly SnapshotPrerequisites _prerequisites = new(client);
     private readonly JobRunner _jobs = new(client, clock);
 
+    /// <summary>Takes the next step in deleting or keeping a deleted KvSnapshot's file, and finally removes the
+    /// finalizer.</summary>
     /// <returns>The requeue delay; null once the finalizer is removed.</returns>
     public async Task<TimeSpan?> AdvanceAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken)
     {

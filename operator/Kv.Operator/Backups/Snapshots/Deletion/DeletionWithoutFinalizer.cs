@@ -14,8 +14,9 @@ namespace Kv.Operator.Backups.Snapshots.Deletion;
 public sealed class DeletionWithoutFinalizer(
     IKubernetesClient client, ISnapshotEvents events, OperatorDefaults defaults, TimeProvider clock)
 {
-    /// <summary>The key of both a label and an annotation on each Job that deletes such a file. The label has the value
-    /// "true", and the annotation holds the deleted KvSnapshot as JSON.</summary>
+    /// <summary>The key of both a label and an annotation on each Job that deletes the file of a KvSnapshot that no
+    /// longer exists. The label has the value "true", and the annotation holds the deleted KvSnapshot as
+    /// JSON.</summary>
     private const string DeletedSnapshot = "kvoperator.io/deleted-snapshot";
 
     private const int JobTtlSeconds = 86_400;
@@ -125,7 +126,8 @@ public sealed class DeletionWithoutFinalizer(
         return true;
     }
 
-    /// <summary>Finds a Job that is still deleting an earlier file at this snapshot's location.</summary>
+    /// <summary>Finds a Job that is still deleting an earlier KvSnapshot's file at this snapshot's location. The new
+    /// snapshot must wait for that Job. Returns null if there is none.</summary>
     internal async Task<V1Job?> FindJobAtAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken)
     {
         var storage = SnapshotStorage.Of(snapshot);
@@ -135,7 +137,9 @@ public sealed class DeletionWithoutFinalizer(
         return jobs.FirstOrDefault(job => SnapshotOf(job) is { } old && IsSame(SnapshotStorage.Of(old)));
     }
 
-    /// <summary>Creates the next Job that tries to delete the file, unless that Job is not due yet.</summary>
+    /// <summary>Creates a Job that tries again to delete a deleted KvSnapshot's file, unless that Job is not due
+    /// yet.</summary>
+    /// <param name="job">The previous Job, which could not delete the file.</param>
     /// <returns>The time until the next Job is due; null if the caller may now delete the previous Job.</returns>
     private async Task<TimeSpan?> RepeatAsync(
         V1KvSnapshot snapshot, V1Job job, DateTime? due, CancellationToken cancellationToken)

@@ -11,7 +11,8 @@ public interface IDeletionWatch
     /// out afterwards why an object was deleted.</summary>
     Task<bool> NeedsFinalizersAsync(string @namespace, CancellationToken cancellationToken);
 
-    /// <summary>Whether the cleanup after an earlier object of the same kind and name is unfinished.</summary>
+    /// <summary>Whether the operator is still cleaning up after a deleted object that had the same kind and name as
+    /// this new object, which must then wait.</summary>
     bool IsPending<TEntity>(TEntity successor)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>;
 }

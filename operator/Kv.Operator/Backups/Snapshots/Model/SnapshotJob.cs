@@ -83,8 +83,12 @@ public static class SnapshotJob
         });
     }
 
-    /// <summary>Builds the Job that copies another KvSnapshot's file. A KvSnapshot with <c>spec.copyOf</c> gets this
-    /// Job instead of the one from <see cref="Take"/>.</summary>
+    /// <summary>Builds the Job that copies an existing snapshot's file to another destination. A KvSnapshot with
+    /// <c>spec.copyOf</c> gets this Job instead of one that takes a new snapshot from the members.</summary>
+    /// <param name="copy">The KvSnapshot with <c>spec.copyOf</c>. It owns the Job, and names the destination to write
+    /// to.</param>
+    /// <param name="original">The KvSnapshot that <c>spec.copyOf</c> names, whose file is read.</param>
+    /// <param name="layout">The names and settings of the cluster, from which the Job's pod is built.</param>
     public static V1Job Copy(V1KvSnapshot copy, V1KvSnapshot original, ClusterLayout layout)
     {
         (SnapshotStorage storage, SnapshotStorage source) = (SnapshotStorage.Of(copy), SnapshotStorage.Of(original));

@@ -38,10 +38,10 @@ internal static class SnapshotLineage
     public static string? OtherNamespaceOf(V1KvSnapshot snapshot) =>
         SnapshotRecord.Read(snapshot)?.Namespace is { } origin && origin != snapshot.Namespace() ? origin : null;
 
-    /// <summary>Finds a reason not to delete a KvSnapshot's file. A restored KvSnapshot may be a duplicate of another
-    /// object that still needs the same file. A matching cluster ID rules that out only if the cluster has ready
-    /// members, because a copied cluster can show the original's ID until it gets its own, but never serves with the
-    /// original's ID.</summary>
+    /// <summary>Finds a reason not to delete a KvSnapshot's file. A KvSnapshot that a backup tool has restored may be a
+    /// duplicate of another object that still needs the same file. A matching cluster ID rules that out only if the
+    /// cluster has ready members. A cluster that was started from copied volumes can show the original's ID until it
+    /// gets its own, but never has ready members with the original's ID.</summary>
     /// <returns>The reason, as a clause; null if the file certainly belongs to this KvSnapshot.</returns>
     public static string? FindProblem(V1KvSnapshot snapshot, ClusterLayout layout)
     {
@@ -56,8 +56,8 @@ internal static class SnapshotLineage
             : "the KvSnapshot was restored, and is not known to be of a cluster that runs in this namespace";
     }
 
-    /// <summary>Whether the cluster's ID shows that the cluster was formed by the KvCluster object with this
-    /// UID.</summary>
+    /// <summary>Whether the cluster's ID shows that the KvCluster object with this UID has started the cluster, and has
+    /// not taken it over from an earlier object.</summary>
     public static bool WasFormedBy(ClusterLayout layout, string uid) =>
         ulong.TryParse(layout.Cluster.Status?.ClusterId, NumberStyles.HexNumber, null, out ulong id) &&
         ClusterIds.WasFormedBy(id, layout, uid);

@@ -48,13 +48,15 @@ public static class SnapshotNames
 
     public static string DeleteJobOf(V1KvSnapshot snapshot) => JobOf(snapshot, "delete");
 
-    /// <summary>Returns the name of the next Job that checks an existing file. The "find" Job runs while the file's
-    /// owner is unknown, and the "verify" Job afterwards.</summary>
+    /// <summary>Returns the name of the next Job that checks a restored KvSnapshot's existing file. The "find" Job runs
+    /// while the file's owner (the UID of the KvSnapshot that wrote it) is unknown, and the "verify" Job
+    /// afterwards.</summary>
     public static string CheckJobOf(V1KvSnapshot snapshot) =>
         JobOf(snapshot, snapshot.Status?.Owner is null ? "find" : "verify");
 
     /// <summary>Builds a Job's name. The name includes a hash of the owner's UID, so that an object that is created
     /// again under the same name gets different Jobs.</summary>
+    /// <param name="what">The end of the name, which says what the Job does, such as "take".</param>
     internal static string JobOf(k8s.IKubernetesObject<V1ObjectMeta> owner, string what)
     {
         string name = owner.Name().Replace('.', '-');

@@ -17,7 +17,9 @@ namespace Kv.Operator.Backups.Snapshots.Model;
 internal sealed record SnapshotRecord(
     string Uid, string Namespace, string Subject, string? Reason, KvSnapshotStatus Status)
 {
-    /// <returns>Null if the snapshot has no valid record.</returns>
+    /// <summary>Reads the copy of a KvSnapshot's status from the KvSnapshot's annotation.</summary>
+    /// <returns>Null if the annotation is missing or malformed, describes another KvSnapshot, or holds unsafe
+    /// values.</returns>
     public static SnapshotRecord? Read(V1KvSnapshot snapshot)
     {
         if (snapshot.GetAnnotation(SnapshotNames.Record) is not { } json)
@@ -33,7 +35,8 @@ internal sealed record SnapshotRecord(
         }
     }
 
-    /// <summary>Serializes the record that a KvSnapshot's annotation should hold for its present status.</summary>
+    /// <summary>Serializes the copy of a KvSnapshot's present status that its annotation should hold, so that the
+    /// status survives a backup and restore of the object.</summary>
     /// <returns>The annotation's new value; null if the annotation is up to date or the snapshot has not
     /// started.</returns>
     public static string? UpdateOf(V1KvSnapshot snapshot)
@@ -56,8 +59,9 @@ internal sealed record SnapshotRecord(
         return json == snapshot.GetAnnotation(SnapshotNames.Record) ? null : json;
     }
 
-    /// <summary>Whether a KvSnapshot's status must be rebuilt from its record or from an existing file. That is the
-    /// case after a backup tool has restored the object, and when the user asks to use an existing file.</summary>
+    /// <summary>Whether a KvSnapshot's status must be rebuilt from the copy in its annotation, or from an existing
+    /// file. That is the case after a backup tool has restored the object, and when the user asks to use an existing
+    /// file.</summary>
     public static bool AwaitsAdoption(V1KvSnapshot snapshot)
     {
         if (RecordToRestore(snapshot) is not null)
@@ -69,8 +73,9 @@ internal sealed record SnapshotRecord(
         return isNeitherRunningNorDone && snapshot.GetAnnotation(SnapshotNames.UseExistingFile) == "true";
     }
 
-    /// <summary>Returns the record from which a restored KvSnapshot's status must be rebuilt.</summary>
-    /// <returns>Null if the KvSnapshot has no valid record, or if its status needs no rebuilding.</returns>
+    /// <summary>Returns the copy of the status, from the KvSnapshot's annotation, with which to rebuild the status
+    /// after a backup tool has restored the object.</summary>
+    /// <returns>Null if the KvSnapshot has no valid copy, or if its status needs no rebuilding.</returns>
     public static SnapshotRecord? RecordToRestore(V1KvSnapshot snapshot)
     {
         if (Read(snapshot) is not { } record)
@@ -84,7 +89,8 @@ internal sealed record SnapshotRecord(
     private static string SubjectOf(V1KvSnapshot snapshot) =>
         $"{snapshot.Spec.Cluster}/{snapshot.Name()} in {AllowedDestinations.Describe(snapshot.Spec.Destination)}";
 
-    /// <summary>Whether this record is complete, describes the given KvSnapshot, and holds only safe values.</summary>
+    /// <summary>Whether this copy of a status is complete, describes the given KvSnapshot, and holds only values that
+    /// are safe in a Job's arguments. The copy comes from an annotation, which users can forge.</summary>
     private bool Describes(V1KvSnapshot snapshot)
     {
         if (Subject != SubjectOf(snapshot))

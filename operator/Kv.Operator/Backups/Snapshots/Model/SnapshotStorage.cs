@@ -55,17 +55,19 @@ public sealed class SnapshotStorage
     public static string FolderKeyOf(NewestSnapshot newest, ClusterLayout layout) =>
         FolderKeyOf(newest.Destination, newest.Namespace ?? layout.Namespace, newest.Cluster ?? layout.Name);
 
-    /// <summary>Returns the path, within the bucket or volume, of the folder with the snapshots of the cluster whose
-    /// archive <paramref name="moment"/> names.</summary>
+    /// <summary>Returns the path, within the bucket or volume, of a cluster's snapshot folder.</summary>
+    /// <param name="moment">A point in a log archive to restore, which names the destination, and may name another
+    /// cluster and namespace than those of <paramref name="layout"/>.</param>
     public static string FolderKeyOf(ArchiveMoment moment, ClusterLayout layout) =>
         FolderKeyOf(moment.Destination, moment.Namespace ?? layout.Namespace, moment.Cluster ?? layout.Name);
 
-    /// <summary>Returns the path of an archive's folder within the bucket or volume. That folder is beside the
-    /// snapshots' folder and not inside it, so that listings of the snapshots stay short.</summary>
+    /// <summary>Returns the path, within the bucket or volume, of the folder with a cluster's archived log. That folder
+    /// is beside the snapshots' folder and not inside it, so that listings of the snapshots stay short.</summary>
     public static string ArchiveKeyOf(SnapshotDestination destination, string @namespace, string cluster) =>
         FolderKeyOf(destination, @namespace, cluster + ".archive");
 
-    /// <summary>The URL at which a Job or the archiver finds the cluster's archive.</summary>
+    /// <summary>The URL at which a Job or the archiver pod finds a cluster's archive, the continuous backup of its log.
+    /// The namespace and the cluster's name default to those of <paramref name="layout"/>.</summary>
     public static string ArchiveUrlOf(
         ClusterLayout layout, SnapshotDestination destination, string? @namespace = null, string? cluster = null)
     {
@@ -94,7 +96,8 @@ public sealed class SnapshotStorage
         access.Root is { } root ? root + Escape(key) : key;
 
     /// <summary>Whether some release of the operator could have chosen this location for the snapshot, if the snapshot
-    /// was taken in the given namespace.</summary>
+    /// was taken in the given namespace. The check keeps a forged annotation from pointing a KvSnapshot at another
+    /// file.</summary>
     public static bool CanBeAt(V1KvSnapshot snapshot, string @namespace, string location)
     {
         var access = StoreAccess.Of(snapshot.Spec.Destination);
