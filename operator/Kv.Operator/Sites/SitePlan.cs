@@ -5,24 +5,26 @@ using Kv.Operator.Sites.Sealing;
 
 namespace Kv.Operator.Sites;
 
-/// <summary>The work that a cluster needs because it is a source or a standby in a pair of sites.</summary>
+/// <summary>The work that a cluster needs because it is one of a pair of sites: the source, which serves the clients,
+/// or the standby, which replays the source's log to be able to take over.</summary>
 internal enum SiteTask
 {
     None,
 
-    /// <summary>The cluster is a source, and the seal that stops its writes must be set or lifted.</summary>
+    /// <summary>The cluster is the source of a standby at another site. The seal, which makes the cluster refuse all
+    /// writes so that the standby can take over, must be set or lifted.</summary>
     KeepSeal,
 
-    /// <summary>The cluster is a standby. It replays the source's archive, and reports what a promotion would
-    /// lack.</summary>
+    /// <summary>The cluster is a standby. It replays the source cluster's archive (its log backup), and reports what it
+    /// lacks to be promoted to a serving cluster.</summary>
     StandBy,
 
-    /// <summary>The standby is being promoted. Its pod must stop, so that the first member can use its
-    /// volume.</summary>
+    /// <summary>The standby is being promoted to a serving cluster. Its pod must stop, so that the first member can use
+    /// its volume.</summary>
     Yield,
 
-    /// <summary>The former standby has formed a cluster. If it was promoted, it writes a notice into the source's
-    /// archive, which tells the source that it is replaced.</summary>
+    /// <summary>The former standby has formed a cluster. If it was promoted, it writes a notice into the archive (the
+    /// log backup) of the source cluster that it followed, which tells that cluster that it is replaced.</summary>
     NotifySource,
 }
 

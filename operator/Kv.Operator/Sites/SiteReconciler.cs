@@ -20,10 +20,10 @@ using Kv.Operator.Sites.Standbys;
 
 namespace Kv.Operator.Sites;
 
-/// <summary>Does the work of a cluster that is a source or a standby: it runs a standby and reports its state, notifies
-/// the source after a promotion, and seals a source against writes. This reconciler runs right after each reconcile
-/// pass of the cluster, and uses what that pass has seen. DESIGN.md explains why the two sites never accept writes at
-/// once.</summary>
+/// <summary>Does the work of a cluster that is one of a pair of sites, in which a standby replays the log of a source
+/// cluster: it runs a standby and reports its state, notifies the source after a promotion, and seals a source against
+/// writes. This reconciler runs right after each reconcile pass of the cluster, and uses what that pass has seen.
+/// DESIGN.md explains why the two sites never accept writes at once.</summary>
 public sealed class SiteReconciler(
     IKubernetesClient client,
     IClusterObjects cached,
@@ -115,14 +115,15 @@ public sealed class SiteReconciler(
         return isSettling ? 2 * Soon : null;
     }
 
-    /// <summary>Whether the condition Promotable has been waiting for a trial pod or Job for less than a minute. Most
-    /// trials take only a few seconds, so the caller checks again soon.</summary>
+    /// <summary>Whether the condition Promotable has been waiting for less than a minute on a trial, which is a pod or
+    /// Job that tests the standby's site. Most trials take only a few seconds, so the caller checks again
+    /// soon.</summary>
     private bool HasTrialJustBegun(V1Condition promotable) =>
         promotable.Reason is PromotionSteps.MemberUntried or PromotionSteps.ArchiveUntried &&
         Now - promotable.LastTransitionTime < TimeSpan.FromMinutes(1);
 
-    /// <summary>Awaits a change to Kubernetes objects. Returns the problem if the change was refused or blocked, and
-    /// null if it succeeded.</summary>
+    /// <summary>Awaits a change to Kubernetes objects. Returns the problem if the change was refused by the API server
+    /// or blocked by the operator's own checks, and null if it succeeded.</summary>
     private static async Task<Assessment?> FindRefusalAsync(Task change)
     {
         try
@@ -176,7 +177,8 @@ public sealed class SiteReconciler(
         return data is null ? null : new ReportingStandby(pod, volume.Member, data);
     }
 
-    /// <summary>Stops the standby's pod during a promotion, so that the first member can use its volume.</summary>
+    /// <summary>Stops the standby's pod while the standby is promoted to a serving cluster, so that the first member
+    /// can use its volume.</summary>
     private async Task<TimeSpan?> YieldAsync(ClusterLayout layout, PlanContext view, CancellationToken token)
     {
         await _keeper.StopAsync(layout, token);
@@ -184,7 +186,8 @@ public sealed class SiteReconciler(
         if (view.HasFormed || StandbyRules.VolumeOf(view) is not { } volume)
             return null;
 
-        // The volume must still be able to grow, because a forced promotion may be waiting for more space.
+        // The volume must still be able to grow, because a forced promotion of the standby may be waiting for more
+        // space.
         string name = ClusterLayout.VolumeNameOf(volume.Member);
         if (await client.GetAsync<V1PersistentVolumeClaim>(name, layout.Namespace, token) is { } claim)
             await _keeper.GrowAsync(layout, claim, token);
@@ -192,8 +195,8 @@ public sealed class SiteReconciler(
     }
 
     /// <summary>Copies the exact revision at which the standby was promoted from the first member's pod into the
-    /// status, whose own figure lags behind. The notice to the source needs the exact revision, because the source's
-    /// writes after that revision are lost.</summary>
+    /// status, whose own figure lags behind. The notice that tells the source cluster that it is replaced needs the
+    /// exact revision, because the source's writes after that revision are lost.</summary>
     private async Task NoteRevisionAsync(ClusterLayout layout, PlanContext view, CancellationToken token)
     {
         if (view.Observed.Record.Recovery is not { Source: RecoverySource.Standby } recovery)
@@ -203,9 +206,10 @@ public sealed class SiteReconciler(
             await StatusWriter.SaveAsync(client, layout.Cluster, next => next.Status.Standby?.Revision = exact, token);
     }
 
-    /// <summary>Runs the Job that writes the notice "this cluster is replaced" into the source's archive, and clears
-    /// status.standby when that is done. The source's bucket may be down together with its region, so the notice is
-    /// written after the promotion, and is retried until it succeeds.</summary>
+    /// <summary>Runs the Job that writes the notice "this cluster is replaced" into the archive (the log backup) of the
+    /// source cluster that this promoted standby followed, and clears status.standby when that is done. The source's
+    /// bucket may be down together with its region, so the notice is written after the promotion, and is retried until
+    /// it succeeds.</summary>
     private async Task<TimeSpan?> NotifySourceAsync(ClusterLayout layout, CancellationToken token)
     {
         await _keeper.StopAsync(layout, token);

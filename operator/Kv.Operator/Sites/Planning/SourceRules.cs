@@ -4,12 +4,13 @@ using Kv.Operator.Clusters.Planning.Context;
 namespace Kv.Operator.Sites.Planning;
 
 /// <summary>The rules that take a source cluster out of service once a promoted standby has replaced it. The source is
-/// sealed against writes, its archiver stores the last writes, and then the source hibernates. If the spec asks for it,
-/// the source then becomes a standby itself. No volume is deleted.</summary>
+/// sealed against writes, its archiver adds the last writes to the log backup, and then the source hibernates. If the
+/// spec asks for it, the source then becomes a standby itself. No volume is deleted.</summary>
 public static class SourceRules
 {
-    /// <summary>How long a replaced source waits for its archiver to store the last writes. The wait is limited because
-    /// the source answers reads with outdated data until its members stop.</summary>
+    /// <summary>How long a source cluster that its standby has replaced waits for its archiver to add the last writes
+    /// to the log backup. The wait is limited because the source answers reads with outdated data until its members
+    /// stop.</summary>
     private static readonly TimeSpan LastWritesMax = TimeSpan.FromMinutes(2);
 
     public static ClusterAction? BecomeStandby(PlanContext context) =>
@@ -29,9 +30,9 @@ public static class SourceRules
             : null;
     }
 
-    /// <summary>Keeps a replaced source running until its archiver has stored the last writes. After a forced
-    /// promotion, only the source has those writes, and in the archive a person can read them without starting a
-    /// member.</summary>
+    /// <summary>Keeps a source cluster that its standby has replaced running until its archiver has added the last
+    /// writes to the archive (the log backup). If the standby was promoted by force, only the source has those writes,
+    /// and in the archive a person can read them without starting a member.</summary>
     /// <returns>An action that waits; null if this rule does not keep the members from stopping.</returns>
     internal static ClusterAction? AwaitLastWrites(PlanContext context)
     {

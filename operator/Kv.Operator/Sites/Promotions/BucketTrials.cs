@@ -11,13 +11,17 @@ using Kv.Operator.Sites.Standbys;
 
 namespace Kv.Operator.Sites.Promotions;
 
-/// <summary>Runs the Jobs that test in advance whether a promoted cluster could write to its buckets. Such a cluster
-/// must write its own archive, and a notice in the source's archive that says that the source is replaced. Each Job is
-/// repeated when its settings or credentials change, and for each promotion.</summary>
+/// <summary>Runs the Jobs that test in advance whether a standby, once promoted to a serving cluster, could write to
+/// its buckets. Such a cluster must write its own archive (the continuous backup of its log). It must also write a
+/// notice into the archive of the source cluster that it followed, to tell that cluster that it is replaced. Each Job
+/// is repeated when its settings or credentials change, and for each promotion.</summary>
 internal sealed class BucketTrials(IKubernetesClient client, TimeProvider clock)
 {
     private readonly FolderJobs _jobs = new(client, clock);
 
+    /// <summary>Tests with a Job whether a standby, once promoted, could write its own archive, which is the continuous
+    /// backup of its log.</summary>
+    /// <param name="standby">The standby's pod, on which a passed test is recorded.</param>
     /// <returns>A message that says why the cluster could not write its own archive, or that the test is still running.
     /// Null if the test has passed, or if the cluster has no archive.</returns>
     public async Task<string?> TryArchiveAsync(ClusterLayout layout, V1Pod standby, CancellationToken token)
@@ -50,6 +54,8 @@ internal sealed class BucketTrials(IKubernetesClient client, TimeProvider clock)
         return null;
     }
 
+    /// <summary>Tests with a Job whether a standby, once promoted, could write the notice that tells its source cluster
+    /// to stop. The notice is a file in the source's archive (its log backup).</summary>
     /// <returns>A message that says why a notice in the source's archive would not stop the source after a promotion,
     /// or that the test is still running. Null if the test has passed.</returns>
     public async Task<string?> TryNoticeAsync(ClusterLayout layout, ReportingStandby standby, CancellationToken token)
@@ -58,8 +64,9 @@ internal sealed class BucketTrials(IKubernetesClient client, TimeProvider clock)
         BackupFolder folder = SourceNotice.FolderOf(layout);
         DestinationState state = await DestinationState.ReadAsync(client, folder, token);
 
-        // The day is part of the hash, so that the test is repeated daily. A forced promotion comes without warning,
-        // and a bucket's policy can change without the operator seeing it.
+        // The day is part of the hash, so that the test is repeated daily. A forced promotion of the standby, which
+        // does not wait for the source cluster, comes without warning, and a bucket's policy can change without the
+        // operator seeing it.
         string?[] inputs =
         [
             state.AccessHash, standby.Pod.Uid(), layout.Cluster.Status.Standby?.RestoreUid,

@@ -18,7 +18,7 @@ namespace Kv.Operator.Sites.Promotions;
 /// <summary>Finds out whether a standby's site can schedule every member, and has the images, volumes and variables
 /// that the spec adds to the members' pods. Only the scheduler and a kubelet can tell, so one <see cref="TrialPod"/> is
 /// created for each member except the first, and all of them exist at the same time. The trial is repeated after each
-/// change of the members' template or number, and for each promotion.</summary>
+/// change of the members' template or number, and for each request to promote the standby.</summary>
 internal sealed class MemberTrial(IKubernetesClient client, TimeProvider clock)
 {
     private const string Skip = "kvoperator.io/skip-standby-trial";
@@ -63,9 +63,9 @@ internal sealed class MemberTrial(IKubernetesClient client, TimeProvider clock)
         return null;
     }
 
-    /// <summary>Returns the names of the trial pods: one for each member except the first. A cluster with a single
-    /// member gets a trial pod only if its spec adds something to the pod. There are none if an annotation turns the
-    /// trial off.</summary>
+    /// <summary>Returns the names of the trial pods, which test whether a standby's future members could start: one for
+    /// each member except the first. A cluster with a single member gets a trial pod only if its spec adds something to
+    /// the pod. There are none if an annotation turns the trial off.</summary>
     private static string[] NamesOf(ClusterLayout layout)
     {
         if (layout.Cluster.GetAnnotation(Skip) == "true")
@@ -100,9 +100,10 @@ internal sealed class MemberTrial(IKubernetesClient client, TimeProvider clock)
         return Describe(names[0], cause: null);
     }
 
-    /// <summary>Whether a trial pod can be kept. A pod with other settings must be replaced. A failed pod is replaced
-    /// too once it is five minutes old, because a kubelet may have rejected or evicted it for a temporary
-    /// reason.</summary>
+    /// <summary>Whether a trial pod, which tests whether a future member could start, can be kept. A pod with other
+    /// settings must be replaced. A failed pod is replaced too once it is five minutes old, because a kubelet may have
+    /// rejected or evicted it for a temporary reason.</summary>
+    /// <param name="hash">The hash of the settings that the trial must test now.</param>
     private bool IsCurrent(V1Pod trial, string hash)
     {
         TimeSpan? age = clock.GetUtcNow().UtcDateTime - trial.CreationTimestamp();
@@ -130,9 +131,10 @@ internal sealed class MemberTrial(IKubernetesClient client, TimeProvider clock)
         return isScheduled && trial.Status.Phase != "Failed";
     }
 
-    /// <summary>Whether the container runtime has come as far as looking for the trial's command, which it does only
-    /// once it has the image, the mounts and the variables. containerd has given the container an ID by then. CRI-O has
-    /// not, so its error message about the missing command counts too.</summary>
+    /// <summary>Whether the container runtime has come as far as looking for the trial pod's command, which is missing
+    /// on purpose. The runtime looks for it only once it has the image, the mounts and the variables. containerd has
+    /// given the container an ID by then. CRI-O has not, so its error message about the missing command counts
+    /// too.</summary>
     private static bool HasPassed(V1ContainerStatus container) => container.ContainerID is { Length: > 0 } ||
         container.State?.Waiting?.Message?.Contains(TrialPod.Command, StringComparison.Ordinal) == true;
 

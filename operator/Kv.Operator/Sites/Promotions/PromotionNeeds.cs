@@ -14,8 +14,8 @@ using Kv.Operator.Sites.Standbys;
 
 namespace Kv.Operator.Sites.Promotions;
 
-/// <summary>Checks whether a standby has everything that its promotion would need. The result becomes the condition
-/// Promotable.</summary>
+/// <summary>Checks whether a standby has everything that it needs to be promoted to a serving cluster. The result
+/// becomes the condition Promotable.</summary>
 internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider clock)
 {
     /// <param name="standby">The standby's pod with its report; null if no pod has answered in this pass.</param>
@@ -37,7 +37,8 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
         problems.AddRange(await ReadProblemsAsync(layout, view, standby, token));
 
         // The problems of the trial pods and Jobs are added last, because the first problem supplies the condition's
-        // reason. A switchover waits for an unfinished trial, but only if nothing else is missing.
+        // reason. A switchover (a planned promotion of the standby) waits for an unfinished trial, but only if nothing
+        // else is missing.
         string? memberProblem = await new MemberTrial(client, clock).RunAsync(layout, view, standby, token);
         if (memberProblem is not null)
             problems.Add(Assessment.Problem(PromotionSteps.MemberUntried, memberProblem));
@@ -91,8 +92,9 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
         return [.. destinations.Where(each => each.Value is { Encryption: null }).Select(each => each.Key)];
     }
 
-    /// <summary>Returns the problems for a promotion that can be found only by asking the API server: a member's pod
-    /// would be rejected, a quota has no room for the volumes, or the KvUsers differ from the source's.</summary>
+    /// <summary>Returns those problems for a standby's promotion that can be found only by asking the API server: a
+    /// member's pod would be rejected, a quota has no room for the volumes, or the KvUsers differ from the source
+    /// cluster's.</summary>
     private async Task<List<Assessment>> ReadProblemsAsync(
         ClusterLayout layout, PlanContext view, ReportingStandby standby, CancellationToken token)
     {
@@ -117,8 +119,8 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
         return [.. all.Where(user => user.Spec.Cluster == layout.Name && user.DeletionTimestamp() is null)];
     }
 
-    /// <summary>Returns the warnings that a person should read before a promotion. These do not prevent the promotion,
-    /// because earlier releases allowed a switchover in the same situations.</summary>
+    /// <summary>Returns the warnings that a person should read before promoting a standby. These do not prevent the
+    /// promotion, because earlier releases allowed a planned promotion (a switchover) in the same situations.</summary>
     private async Task<List<string>> WarningsAsync(
         ClusterLayout layout, ReportingStandby standby, CancellationToken token)
     {
@@ -144,8 +146,9 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
         return warnings;
     }
 
-    /// <summary>Returns a warning if the promoted cluster would have no archive, would send snapshots to the source's
-    /// bucket, or would lack the key to its own archive; otherwise null.</summary>
+    /// <summary>Returns a warning if the standby, once promoted, would have no archive (no continuous backup of its
+    /// log), would send snapshots to the source cluster's bucket, or would lack the key to its own archive; otherwise
+    /// null.</summary>
     private async Task<string?> FindBackupGapAsync(ClusterLayout layout, CancellationToken token)
     {
         if (layout.ArchiveDestination is not { } archive)
@@ -161,8 +164,10 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
         return keys.Lack(archive.Encryption.Recipients) ? keys.Mismatch : null;
     }
 
-    /// <summary>Returns the reason why the operator could not log in to the promoted cluster, or would turn its
-    /// authentication off; null if there is no such problem.</summary>
+    /// <summary>Returns the reason why the operator could not log in to the standby once it is promoted, or would turn
+    /// its authentication off; null if there is no such problem.</summary>
+    /// <param name="hasAuth">Whether authentication is on in the data that the standby has from its source
+    /// cluster.</param>
     private async Task<string?> FindLoginProblemAsync(ClusterLayout layout, bool hasAuth, CancellationToken token)
     {
         if (hasAuth && layout.Spec.Auth?.Enabled == false)
@@ -174,8 +179,8 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
             : null;
     }
 
-    /// <summary>Whether clients can keep their TLS settings after a promotion: either both clusters share a CA, or
-    /// neither uses TLS for clients.</summary>
+    /// <summary>Whether clients can keep their TLS settings when they move from the source cluster to its promoted
+    /// standby: either both clusters share a CA, or neither uses TLS for clients.</summary>
     private async Task<bool> HasSameAuthorityAsync(ClusterLayout layout, StandbyStatus data, CancellationToken token)
     {
         if (data.Authorities is null || !layout.HasClientTls)

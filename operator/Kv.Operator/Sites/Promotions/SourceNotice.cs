@@ -13,23 +13,24 @@ using Kv.Operator.Sites.Standbys;
 
 namespace Kv.Operator.Sites.Promotions;
 
-/// <summary>Builds the Jobs that write the source notice, and interprets their results. The notice is a file in the
-/// source's archive which says that a promoted standby has replaced the source, and names that successor. The notice is
-/// signed with the archive's private key, so that write access to the bucket alone is not enough to stop a
-/// cluster.</summary>
+/// <summary>Builds the Jobs that write the source notice, and interprets their results. The notice is a file in a
+/// source cluster's archive (the continuous backup of its log) which says that a promoted standby has replaced that
+/// cluster, and names that successor. The notice is signed with the archive's private key, so that write access to the
+/// bucket alone is not enough to stop a cluster.</summary>
 internal static class SourceNotice
 {
     private static readonly TimeSpan BetweenAttempts = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan QuickRetriesFor = TimeSpan.FromDays(3);
 
-    /// <summary>The time limit of a Job that writes the notice. The limit is long because the Job lists the whole
-    /// archive, which can have millions of files. The limit does not delay a retry, because the Job fails by itself if
-    /// the bucket does not answer.</summary>
+    /// <summary>The time limit of the Job that tells a source cluster, by a file in its log backup, that a standby has
+    /// replaced it. The limit is long because the Job lists the whole backup, which can have millions of files. The
+    /// limit does not delay a retry, because the Job fails by itself if the bucket does not answer.</summary>
     private static readonly TimeSpan RunMax = TimeSpan.FromHours(1);
 
-    /// <summary>Returns the folder whose credentials the notice's Job uses. If the cluster's own archive is in the same
-    /// store as the source's, the Job uses that archive's credentials, because they can write. The credentials in
-    /// spec.standby may only allow reading.</summary>
+    /// <summary>Returns the backup folder whose credentials a promoted standby uses to write the notice "you are
+    /// replaced" for its source cluster. If the promoted cluster's own archive (its log backup) is in the same store as
+    /// the source's, the Job uses that archive's credentials, because they can write. The credentials in spec.standby
+    /// may only allow reading.</summary>
     public static BackupFolder FolderOf(ClusterLayout layout)
     {
         var source = StoreAccess.Of(layout.Spec.Standby!.Destination);
@@ -37,8 +38,9 @@ internal static class SourceNotice
         return sharesStore ? ArchiverPod.FolderOf(layout) : StandbyPod.FolderOf(layout);
     }
 
-    /// <summary>Builds the Job that writes the notice. The successor's ID and the revision of the promotion are passed
-    /// as environment variables, because the image of an earlier release would reject unknown flags.</summary>
+    /// <summary>Builds the Job that writes the notice which tells a source cluster that its promoted standby has
+    /// replaced it. The promoted cluster's ID and the revision of the promotion are passed as environment variables,
+    /// because the image of an earlier release would reject unknown flags.</summary>
     public static V1Job Build(ClusterLayout layout, KvStandbyStatus promoted)
     {
         string name = $"mark-{ShortHash.Of($"{layout.Uid} {promoted.SourceId}")}"[..12];
@@ -50,11 +52,14 @@ internal static class SourceNotice
         return job;
     }
 
-    /// <summary>Builds a Job that tests in a dry run whether the notice could be written.</summary>
+    /// <summary>Builds a Job that tests in a dry run whether a standby could write the notice which tells its source
+    /// cluster that it is replaced.</summary>
+    /// <param name="sourceId">The source cluster's ID, as the standby reports it.</param>
     public static V1Job BuildTrial(ClusterLayout layout, string name, string? sourceId) =>
         Build(layout, name, [$"--cluster-id={sourceId}", "--dry-run"]);
 
-    /// <summary>Turns the outcome of the notice's Job into the assessment for the condition SourceNotified.</summary>
+    /// <summary>Turns the outcome of the Job that tells a source cluster that it is replaced into the assessment for
+    /// the condition SourceNotified.</summary>
     /// <param name="before">The earlier attempts, if any. Their last failure stays visible while the next attempt runs.
     /// </param>
     public static Assessment Assess(FolderOutcome outcome, string? sourceId, StoredNoticeAttempts? before)
@@ -72,10 +77,11 @@ internal static class SourceNotice
         };
     }
 
-    /// <summary>Whether a failed Job should be deleted now, so that the next attempt to write the notice starts.
-    /// Retries are quick, because the source may come back together with its bucket, and takes writes until it sees the
-    /// notice. After three days of failures, a failed Job is instead left to expire, which takes five
-    /// minutes.</summary>
+    /// <summary>Whether a failed Job should be deleted now, so that the next attempt starts to write the notice which
+    /// tells a source cluster that it is replaced. Retries are quick, because the source may come back together with
+    /// its bucket, and takes writes until it sees the notice. After three days of failures, a failed Job is instead
+    /// left to expire, which takes five minutes.</summary>
+    /// <param name="before">The earlier attempts; null if there were none.</param>
     public static bool IsRetryDue(FolderOutcome outcome, StoredNoticeAttempts? before, DateTime now)
     {
         DateTime? created = outcome.Job?.CreationTimestamp();
@@ -83,13 +89,13 @@ internal static class SourceNotice
             now - before?.Since < QuickRetriesFor;
     }
 
-    /// <summary>Whether the Job's output says that the notice makes the source stop. False means that the source only
-    /// shows a warning for the notice.</summary>
+    /// <summary>Whether the notice "you are replaced" makes the source cluster stop, according to the output of the Job
+    /// that writes or tests the notice. False means that the source only shows a warning for the notice.</summary>
     public static bool Stops(string output) => JobResult.Parse<NoticeResult>(output)?.Stops == true;
 
-    /// <summary>Returns the last revision of the source that the promoted member has, as reported by the init container
-    /// that promoted its volume. Returns null if that container has not succeeded, or has reported no
-    /// revision.</summary>
+    /// <summary>Returns the last revision of the source cluster that a promoted standby's first member has, as reported
+    /// by the init container that turned the standby's data into that member's. Returns null if there is no pod, or if
+    /// that container has not succeeded, or has reported no revision.</summary>
     public static long? RevisionIn(V1Pod? member)
     {
         V1ContainerStateTerminated? promotion = member?.Status.InitContainerStatuses

@@ -13,7 +13,8 @@ internal static class TrialPod
 {
     public const string Command = "/only-a-trial";
 
-    /// <param name="member">The pod that a promotion would create.</param>
+    /// <param name="member">The member's pod that promoting the standby would create.</param>
+    /// <param name="hash">A hash of the tested settings, by which an outdated trial pod is recognized.</param>
     public static V1Pod Build(ClusterLayout layout, V1Pod member, string name, string hash)
     {
         V1PodSpec memberSpec = member.Spec;

@@ -3,13 +3,15 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Sites.Promotions;
 
-/// <summary>Compares the KvUsers at a standby's site with the source's. Differences matter because a promotion deletes
-/// the users that only the source has, and creates the users that only the standby has, which could bring back a
-/// revoked user.</summary>
+/// <summary>Compares the KvUsers at a standby's site with those of the source cluster that it follows. Differences
+/// matter because promoting the standby deletes the users that only the source has, and creates the users that only the
+/// standby has, which could bring back a revoked user.</summary>
 internal static class UserDifferences
 {
     private const int NamedMax = 5;
 
+    /// <param name="source">The standby's report, which describes the users in the source cluster's data.</param>
+    /// <param name="users">The KvUsers at the standby's site.</param>
     /// <returns>A message that describes how the KvUsers of the two sites differ; null if no difference is
     /// known.</returns>
     public static string? Describe(StandbyStatus source, IReadOnlyList<V1KvUser> users)

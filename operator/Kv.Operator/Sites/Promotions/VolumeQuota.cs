@@ -6,8 +6,8 @@ using Kv.Operator.Clusters.Configuration;
 namespace Kv.Operator.Sites.Promotions;
 
 /// <summary>Checks whether the namespace's ResourceQuotas have room for the volumes of the members that join after a
-/// promotion. The need is calculated instead of tested with real claims, because a storage class may keep every disk
-/// that it has provisioned.</summary>
+/// standby is promoted to a serving cluster. The need is calculated instead of tested with real claims, because a
+/// storage class may keep every disk that it has provisioned.</summary>
 internal static class VolumeQuota
 {
     private const string Bytes = "requests.storage";

@@ -8,11 +8,13 @@ using Kv.Operator.Members;
 
 namespace Kv.Operator.Sites.Sealing;
 
-/// <summary>Seals a source cluster against writes, and lifts the seal when the cluster is given the seal's key. The
-/// seal is stored in the members' data, so neither removing an annotation nor losing the status lifts it. Each step is
-/// saved in the status before the members are asked to carry it out.</summary>
+/// <summary>Seals a source cluster against writes so that its standby can take over, and lifts the seal when the
+/// cluster is given the seal's key. The seal is stored in the members' data, so neither removing an annotation nor
+/// losing the status lifts it. Each step is saved in the status before the members are asked to carry it out.</summary>
 internal sealed class SourceSealKeeper(IKubernetesClient client, IMemberClient calls, ISnapshotEvents events)
 {
+    /// <summary>Saves the next step in setting or lifting the cluster's seal (its block on all writes) in the status,
+    /// and asks a member to carry that step out.</summary>
     /// <param name="voter">The member to call; null if no member serves, in which case the next step is only
     /// saved.</param>
     public async Task KeepAsync(V1KvCluster cluster, PlanContext view, MemberEndpoint? voter, CancellationToken token)

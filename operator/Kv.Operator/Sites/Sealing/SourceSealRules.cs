@@ -20,19 +20,23 @@ internal static class SourceSealRules
         return isUnderWay || Decide(cluster, view) is not null || CalledOffOnLeader(cluster, view) is not null;
     }
 
-    /// <summary>Returns the ID of a seal that the leader has although the seal was called off; otherwise null. This can
-    /// happen because a call to set the seal may take effect late, after the call has timed out.</summary>
+    /// <summary>Returns the ID of a seal (a block on all writes) that the leader has although the seal was called off;
+    /// otherwise null. This can happen because a call to set the seal may take effect late, after the call has timed
+    /// out.</summary>
     public static string? CalledOffOnLeader(V1KvCluster cluster, PlanContext view) =>
         cluster.Status.Seal?.CalledOff?.FirstOrDefault(id => id == SourceSealOnLeader(view));
 
+    /// <summary>Decides the next step in setting or lifting the seal that makes the cluster refuse all
+    /// writes.</summary>
     /// <returns>The new value of status.seal; null if status.seal needs no change.</returns>
     public static KvSealStatus? Decide(V1KvCluster cluster, PlanContext view)
     {
         KvSealStatus seal = cluster.Status.Seal ?? new KvSealStatus();
         bool isActive = seal.Step is SealStep.Sealing or SealStep.Sealed;
 
-        // An operator of release 10.4.0 records a promotion seal in the status as if it were a source seal. That entry
-        // is dropped here, because the promotion seal would otherwise be set again after it is lifted.
+        // An operator of release 10.4.0 records a promotion seal (which holds a newly promoted standby's writes) in the
+        // status as if it were a source seal (which stops a cluster for its standby). That entry is dropped here,
+        // because the promotion seal would otherwise be set again after it is lifted.
         if (isActive && seal.Id == Seals.OfPromotion(view.Observed.Record.ClusterId))
             return new KvSealStatus { CalledOff = seal.CalledOff };
 
@@ -64,14 +68,16 @@ internal static class SourceSealRules
             : AnswerRequest(cluster, view, seal);
     }
 
-    /// <summary>Returns the ID of the seal with which a source stops its writes after the notice that a standby has
-    /// replaced it; null if the status names no successor. This seal is set without the checks of a switchover, because
-    /// the other site takes writes already.</summary>
+    /// <summary>Returns the ID of the seal with which a source cluster stops its writes after learning that a standby
+    /// has replaced it; null if the status names no successor. This seal is set without the checks of a planned
+    /// switchover, because the other site takes writes already.</summary>
     private static string? SealOfNotice(V1KvCluster cluster) =>
         cluster.Status.Archive?.ReplacedBy is { } successor ? ShortHash.Of($"replaced by {successor}") : null;
 
-    /// <summary>Accepts or refuses the request for a seal in the cluster's annotation. Returns the new status.seal;
-    /// null if there is no request, or if the request was already answered or called off.</summary>
+    /// <summary>Accepts or refuses the request, in the cluster's annotation, that the cluster seals itself against
+    /// writes for its standby. Returns the new status.seal; null if there is no request, or if the request was already
+    /// answered or called off.</summary>
+    /// <param name="seal">The present status.seal.</param>
     private static KvSealStatus? AnswerRequest(V1KvCluster cluster, PlanContext view, KvSealStatus seal)
     {
         if (SealRequest.Read(cluster) is not { } request || request.Id == seal.Id || WasCalledOff(seal, request.Id))
@@ -96,12 +102,14 @@ internal static class SourceSealRules
         CalledOff = [.. (before.CalledOff ?? []).Union([overruled ?? id, id]).TakeLast(CalledOffMax)],
     };
 
-    /// <summary>Returns the seal that the leader reports; null if that is not known, or if it is the promotion seal.
-    /// <see cref="PromotionRules"/> lift the promotion seal, which must never be recorded as a source seal.</summary>
+    /// <summary>Returns the seal (the block on all writes) that the leader reports; null if that is not known, or if it
+    /// is the promotion seal, under which a newly promoted standby starts. <see cref="PromotionRules"/> lift the
+    /// promotion seal, which must never be recorded as a source seal.</summary>
     private static string? SourceSealOnLeader(PlanContext view) =>
         PromotionRules.HasPromotionSeal(view) ? null : view.LeaderAnswer?.Seal;
 
-    /// <summary>Returns the reason why the cluster cannot be sealed for a switchover; null if it can be.</summary>
+    /// <summary>Returns the reason why the cluster cannot be sealed against writes for a planned switchover to its
+    /// standby; null if it can be.</summary>
     private static string? WhyRefused(V1KvCluster cluster, PlanContext view, SealRequest request)
     {
         if (request.ClusterId != cluster.Status.ClusterId)

@@ -16,15 +16,16 @@ using Kv.Operator.Resources.ToolPods;
 
 namespace Kv.Operator.Sites.Standbys;
 
-/// <summary>Creates and maintains a standby's volume, and the pod that replays the source's archive onto that volume.
-/// This class never deletes a volume; only <see cref="StandbyMover"/> does.</summary>
+/// <summary>Creates and maintains a standby's volume, and the pod that replays the source cluster's archive (the
+/// continuous backup of its log) onto that volume. This class never deletes a volume; only <see cref="StandbyMover"/>
+/// does.</summary>
 internal sealed class StandbyKeeper(IKubernetesClient client, TimeProvider clock)
 {
     private readonly ToolPodKeeper _pods = new(client, clock);
 
-    /// <summary>Creates the claim for a standby's volume. The claim is annotated as fenced, so that no rule starts a
-    /// member on it. The claim is also annotated as holding data, which keeps an operator before 10.4.0 from forming an
-    /// empty cluster beside it.</summary>
+    /// <summary>Creates the claim for a standby's volume. The claim is annotated as fenced (taken out of use), so that
+    /// no rule starts a member on it. The claim is also annotated as holding data, which keeps an operator before
+    /// 10.4.0 from forming an empty cluster beside it.</summary>
     public Task CreateVolumeAsync(ClusterLayout layout, PlanContext view, CancellationToken cancellationToken)
     {
         V1PersistentVolumeClaim claim =
@@ -72,14 +73,16 @@ internal sealed class StandbyKeeper(IKubernetesClient client, TimeProvider clock
         await client.PatchAsync(claim, larger, token);
     }
 
-    /// <summary>Deletes the standby's pod and all trial pods.</summary>
+    /// <summary>Deletes the standby's pod and all trial pods, which test whether the standby's future members could
+    /// start.</summary>
     public async Task StopAsync(ClusterLayout layout, CancellationToken token)
     {
         await _pods.StopAsync(layout, StandbyPod.LabelOf(layout), token);
         await _pods.StopAsync(layout, StandbyPod.TrialLabelOf(layout), token);
     }
 
-    /// <summary>Returns a fingerprint of the Secrets with the bucket's credentials and the archive's key.</summary>
+    /// <summary>Returns a fingerprint of the Secrets with which the standby's pod reads and decrypts the source
+    /// cluster's backup. The pod is replaced when the fingerprint changes.</summary>
     private async Task<string> FingerprintAsync(ClusterLayout layout, CancellationToken token)
     {
         string?[] secretNames =

@@ -72,9 +72,9 @@ internal sealed class StandbyMover(IKubernetesClient client, ISnapshotEvents eve
     }
 
     /// <summary>Gives the standby a new volume, in two passes, because the status must stop describing the old volume
-    /// before the new volume exists. The first pass only copies the old volume's position from the status to an
-    /// annotation of its claim, and the caller then clears that position in the status. The second pass creates the new
-    /// claim.</summary>
+    /// before the new volume exists. The first pass only copies the old volume's position (how far the source cluster's
+    /// log was replayed onto it) from the status to an annotation of its claim, and the caller then clears that
+    /// position in the status. The second pass creates the new claim.</summary>
     private async Task AddAsync(ClusterLayout layout, PlanContext view, ObservedVolume old, CancellationToken token)
     {
         if (layout.Cluster.Status.Standby is { Revision: not null } known)
@@ -113,7 +113,7 @@ internal sealed class StandbyMover(IKubernetesClient client, ISnapshotEvents eve
     /// <summary>Returns the time since which a volume has been out of reach. A volume is out of reach if a pod on a
     /// dead node holds it, or if the volume is on a dead node's own disk.</summary>
     /// <returns>Null if a pod could use the volume, or if that is not known. The earliest possible time if the volume
-    /// is lost or stranded, so that the caller does not wait for a timeout.</returns>
+    /// is lost, or tied to a node that no longer exists, so that the caller does not wait for a timeout.</returns>
     private async Task<DateTimeOffset?> DownSinceAsync(
         ClusterLayout layout, ObservedVolume volume, CancellationToken token)
     {

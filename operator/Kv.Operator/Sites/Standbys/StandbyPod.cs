@@ -8,9 +8,9 @@ using Kv.Operator.Resources.ToolPods;
 
 namespace Kv.Operator.Sites.Standbys;
 
-/// <summary>Builds the standby's pod, which replays the source's archive. The pod has the image, the resources and the
-/// volumes of the member that a promotion will start first, so a running pod proves that this member can be
-/// scheduled.</summary>
+/// <summary>Builds the standby's pod, which replays the source cluster's archive (the continuous backup of its log).
+/// The pod has the image, the resources and the volumes of the member that starts first when the standby is promoted,
+/// so a running pod proves that this member can be scheduled.</summary>
 public static class StandbyPod
 {
     /// <summary>The key of the label that identifies a standby's pod. The label's value is the cluster's
@@ -23,6 +23,7 @@ public static class StandbyPod
 
     public const string Container = "standby";
 
+    /// <param name="member">The name of the future member whose volume the pod fills.</param>
     /// <param name="secrets">A fingerprint of the Secrets that the pod uses. The pod reads them only at its start, so
     /// it must be replaced when the fingerprint changes.</param>
     internal static V1Pod Build(ClusterLayout layout, string member, string secrets)
@@ -56,7 +57,8 @@ public static class StandbyPod
 
     internal static ToolLabel LabelOf(ClusterLayout layout) => new(Label, layout.Name);
 
-    /// <summary>Returns the name of the Secret with the private key that decrypts the source's archive.</summary>
+    /// <summary>Returns the name of the Secret with the private key that decrypts the archive (the log backup) of the
+    /// cluster that the standby follows.</summary>
     internal static string IdentityOf(ClusterLayout layout) =>
         layout.Spec.Standby!.IdentitySecret ?? layout.IdentitySecret;
 

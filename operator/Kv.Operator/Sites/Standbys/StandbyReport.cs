@@ -16,8 +16,9 @@ internal static class StandbyReport
         ? Assessment.False(nameof(StandbyState.Starting), "The standby's pod has not answered on port 2381.")
         : Assessment.Of(report.IsFollowing, $"{report.State}", Describe(layout, report));
 
-    /// <summary>Returns the status.standby to save. The known status stays if the pod has not reported, or if that
-    /// status is recent and the standby has only replayed more of the log since.</summary>
+    /// <summary>Returns the status.standby to save. The status saved so far (<paramref name="known"/>) stays if the pod
+    /// has not reported, or if that status is recent and the standby has only replayed more of the source cluster's log
+    /// since.</summary>
     public static KvStandbyStatus Merge(KvStandbyStatus known, StandbyStatus? report, DateTime now)
     {
         if (report is null)

@@ -12,7 +12,8 @@ internal enum VolumeStep
     /// again and has at least as much data.</summary>
     Return,
 
-    /// <summary>The previous volume is deleted, because the present volume has caught up with it.</summary>
+    /// <summary>The volume that the standby left behind most recently is deleted, because the volume in use has caught
+    /// up with it.</summary>
     DropPrevious,
 }
 
@@ -21,30 +22,33 @@ internal enum VolumeStep
 /// <param name="Earlier">The number of volumes that the standby used earlier and still keeps.</param>
 internal sealed record StandbyVolumes(int Earlier)
 {
-    /// <summary>Whether the present volume has been out of reach for longer than the node timeout, because its node is
-    /// down.</summary>
+    /// <summary>Whether the volume that the standby uses has been out of reach for longer than the node timeout,
+    /// because its node is down.</summary>
     public bool IsNodeGone { get; init; }
 
-    /// <summary>Whether the present volume is certain to hold no data.</summary>
+    /// <summary>Whether the volume that the standby uses is certain to hold no data.</summary>
     public bool IsKnownEmpty { get; init; }
 
-    /// <summary>Whether the standby's pod reports that it follows the source's archive.</summary>
+    /// <summary>Whether the standby's pod reports that it keeps up with replaying the source cluster's log.</summary>
     public bool IsFollowing { get; init; }
 
-    /// <summary>How far the archive has been replayed onto the present volume; null if that is not known.</summary>
+    /// <summary>How far the source cluster's log has been replayed onto the volume that the standby uses; null if that
+    /// is not known.</summary>
     public StandbyPosition? Present { get; init; }
 
-    /// <summary>The position that the previous volume had reached at least; null if that is not known.</summary>
+    /// <summary>How far, at least, the source cluster's log was replayed onto the volume that the standby left behind
+    /// most recently; null if that is not known.</summary>
     public StandbyPosition? Previous { get; init; }
 
-    /// <summary>Whether the standby has a previous volume, and a pod could use that volume again.</summary>
+    /// <summary>Whether the standby has left a volume behind on a dead node, and a pod could use that volume
+    /// again.</summary>
     public bool IsPreviousBack { get; init; }
 }
 
 /// <summary>Decides when a standby leaves a node that has died, and which of its volumes is deleted afterwards. The old
-/// volume may have the only copy of the data, because the source's archive may be lost too, or belong to another
-/// cluster by now. So the old volume is kept until the new volume has caught up, and is used again if its node returns
-/// first.</summary>
+/// volume may have the only copy of the data, because the archive (the log backup) from which the standby was filled
+/// may be lost too, or belong to another cluster by now. So the old volume is kept until the new volume has caught up,
+/// and is used again if its node returns first.</summary>
 internal static class StandbyVolumeRules
 {
     private const int EarlierMax = 2;
