@@ -19,6 +19,7 @@ public static class AuthorityLoss
 
     /// <summary>Begins the rotation from a lost CA to a new one.</summary>
     /// <param name="bundles">The CA bundles that members and clients may be using.</param>
+    /// <param name="made">The new CA.</param>
     /// <returns>The first step of the rotation. If the bundles contain no certificate, no rotation is needed, and the
     /// state has only the new CA.</returns>
     internal static AuthorityState Replace(IEnumerable<string> bundles, IssuedCertificate made, DateTimeOffset now)

@@ -35,6 +35,8 @@ internal static class AuthoritySecretFormat
     }
 
     /// <summary>Builds the Secret that stores the CAs, and the last rotation request that was handled.</summary>
+    /// <param name="requestedRotation">The last handled value of the cluster's annotation that requests a CA
+    /// rotation.</param>
     public static V1Secret Write(ClusterLayout layout, AuthorityState state, string requestedRotation)
     {
         var texts = new Dictionary<string, string>

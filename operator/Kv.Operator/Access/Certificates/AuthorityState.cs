@@ -22,10 +22,10 @@ public sealed record AuthorityState(IssuedCertificate Current)
     /// certificates; otherwise null.</summary>
     public IssuedCertificate? Previous { get; init; }
 
-    /// <summary>The time from which the delay before the next step of a rotation is counted.</summary>
+    /// <summary>The time from which the delay before the next step of a CA rotation is counted.</summary>
     public DateTimeOffset StepAt { get; init; }
 
-    /// <summary>Whether no rotation is in progress.</summary>
+    /// <summary>Whether no CA rotation is in progress.</summary>
     public bool IsSteady => this is { Next: null, Previous: null };
 
     /// <summary>The CA that signs a certificate which must be issued now. This is the current CA, unless its key was
@@ -44,6 +44,7 @@ public sealed record AuthorityState(IssuedCertificate Current)
 
     /// <summary>Whether an existing leaf certificate for the given names can be kept instead of being renewed.
     /// </summary>
+    /// <param name="names">The host names and IP addresses for which the certificate must be valid.</param>
     public bool StillServes(IssuedCertificate leaf, IEnumerable<string> names, DateTimeOffset now)
     {
         if (!leaf.IsPair)

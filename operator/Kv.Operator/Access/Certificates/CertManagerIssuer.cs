@@ -25,6 +25,7 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
 
     /// <summary>Creates or updates a Certificate.</summary>
     /// <param name="secret">The name of both the Secret and the Certificate.</param>
+    /// <param name="names">The host names and IP addresses for which the certificate must be valid.</param>
     /// <exception cref="BlockedException">cert-manager is not installed, or a Certificate with that name has another
     /// owner.</exception>
     public async Task AskAsync(

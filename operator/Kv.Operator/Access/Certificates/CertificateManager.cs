@@ -72,8 +72,8 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         return certificates;
     }
 
-    /// <summary>Whether a cached result is recent enough to be used without reading the cluster's Secrets
-    /// again.</summary>
+    /// <summary>Whether the cached check of a cluster's certificates is recent enough to be used without reading the
+    /// cluster's Secrets again.</summary>
     private bool IsRecent(CachedCheck known, ClusterLayout layout)
     {
         DateTimeOffset due = known.IsSteady && layout.Cluster.Status?.Phase == "Running"
@@ -129,6 +129,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     /// <summary>Returns the TLS credentials with which the operator calls the members; null if there are none yet. The
     /// operator uses its own user's certificate if it has such a user, and otherwise the members' certificate.
     /// </summary>
+    /// <param name="bridge">The Secret that members mount while the certificate issuer changes; otherwise null.</param>
     private static TlsCredentials? CredentialsOfOperator(V1Secret? operatorUser, V1Secret? member, V1Secret? bridge)
     {
         if (bridge is null)
@@ -139,9 +140,9 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         return credentials with { Authorities = bridge.Text(TlsSecrets.AuthorityKey) };
     }
 
-    /// <summary>Whether the members mount the issuer's own Secret for a port. A pass that only reads skips any other
-    /// Secret, because a problem in a Secret that no pod uses must not keep the operator from reading the
-    /// rest.</summary>
+    /// <summary>Whether the members mount the certificate issuer's own Secret for a port. If they do not, a pass that
+    /// may change nothing skips that Secret, because a problem in a Secret that no pod uses must not keep the operator
+    /// from reading the rest.</summary>
     private static bool IsMounted(TlsState state) => state is { HasCertificates: true, MountsBridge: false };
 
     /// <summary>Whether the clients' Secrets must stay unchanged for now. During a change of issuer, clients keep their
@@ -150,7 +151,8 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         layout.TlsState.Client.Step == IssuerStep.Trusting;
 
     /// <summary>Returns the Secret with the certificate that members present to each other. Returns null without peer
-    /// TLS. A pass that only reads also gets null if that Secret is not in use yet.</summary>
+    /// TLS. With <paramref name="mayChange"/> false, also returns null if the Secret is not in use, or if the operator
+    /// has yet to issue it.</summary>
     private async Task<V1Secret?> ForPeersAsync(
         ClusterLayout layout,
         TlsSpec tls,
@@ -259,7 +261,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     }
 
     /// <summary>Returns the Secret that the user supplies for a port. If that Secret was deleted during a change of
-    /// issuer, a stand-in is returned. Throws if there is no complete Secret.</summary>
+    /// issuer, another Secret that can stand in for it is returned. Throws if there is no complete Secret.</summary>
     private async Task<V1Secret> ProvidedAsync(ClusterLayout layout, TlsPort port, CancellationToken token)
     {
         string name = port == TlsPort.Client ? layout.ClientTlsSecret : layout.PeerTlsSecret;
@@ -316,6 +318,9 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
 
     /// <summary>Creates the Secret of a cluster's CA. If the members already trust a CA whose Secret was deleted, a
     /// rotation from that lost CA to the new CA begins, and the loss is recorded.</summary>
+    /// <param name="made">The new CA.</param>
+    /// <param name="requestedRotation">The value of the cluster's annotation that requests a CA rotation. It is saved
+    /// as handled, so that the new CA is not rotated at once.</param>
     private async Task<V1Secret> CreateAuthorityAsync(
         ClusterLayout layout, IssuedCertificate made, string requestedRotation, CancellationToken cancellationToken)
     {
@@ -370,6 +375,8 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     /// <summary>Returns the Secret of a leaf certificate. If the operator is the issuer, the certificate is first
     /// issued or renewed as needed. The result is null only if the Secret is missing and <paramref name="mayChange"/>
     /// is false.</summary>
+    /// <param name="names">The host names and IP addresses for which the certificate must be valid.</param>
+    /// <param name="authority">The operator's CA; null if there is none, in which case the Secret must exist.</param>
     private async Task<V1Secret?> LeafAsync(
         ClusterLayout layout,
         string name,

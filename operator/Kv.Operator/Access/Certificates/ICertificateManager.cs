@@ -8,6 +8,7 @@ namespace Kv.Operator.Access.Certificates;
 public interface ICertificateManager
 {
     /// <summary>Issues or renews certificates as needed, and returns their state.</summary>
+    /// <param name="mayChange">If false, the certificates are only read, and nothing is issued or renewed.</param>
     /// <exception cref="BlockedException">A conflicting Secret exists, or a Secret named in the spec is unusable.
     /// </exception>
     /// <exception cref="CertificatePendingException">An external issuer has not issued a certificate yet.</exception>
@@ -27,8 +28,8 @@ public sealed record ClusterCertificates(TlsCredentials? Trust, DateTimeOffset? 
     /// is in progress, and null if the CA's state was not read.</summary>
     public string? Rotation { get; init; }
 
-    /// <summary>For each port whose issuer is changing, the time at which its bridge Secret was last written. The
-    /// bridge is the temporary Secret that members mount during that change.</summary>
+    /// <summary>For each port whose certificate issuer is changing, the time at which its bridge Secret was last
+    /// written. The bridge is the temporary Secret that members mount during that change.</summary>
     public IReadOnlyDictionary<TlsPort, DateTimeOffset> BridgedAt { get; init; } =
         new Dictionary<TlsPort, DateTimeOffset>();
 

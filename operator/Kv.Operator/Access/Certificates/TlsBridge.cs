@@ -24,7 +24,8 @@ internal sealed class TlsBridge(IKubernetesClient client, TimeProvider clock)
             ? time
             : default;
 
-    /// <summary>Creates or updates a port's bridge Secret for the present step of a change of issuer.</summary>
+    /// <summary>Creates or updates a port's bridge Secret for the present step of a change of certificate issuer.
+    /// Members mount that temporary Secret during the change, because it can hold the CAs of both issuers.</summary>
     /// <param name="issued">The Secret of the issuer that applies in the present step. If this is null, the bridge is
     /// only read.</param>
     /// <returns>The bridge Secret. Null if the port's issuer is not changing, or if the bridge is only read and does
@@ -60,10 +61,12 @@ internal sealed class TlsBridge(IKubernetesClient client, TimeProvider clock)
             : await client.PatchAsync(before, after, cancellationToken);
     }
 
-    /// <summary>Finds a stand-in for the former issuer's Secret, if that Secret was deleted while a change of issuer
-    /// still needs it. The first choice is the bridge Secret, and the second is the Secret that the spec names now. The
-    /// second may have another CA, with which a restarted member could not join the others. So it is used only once a
-    /// member is already down for lack of the former Secret.</summary>
+    /// <summary>Finds a stand-in for the former certificate issuer's Secret, if that Secret was deleted while a change
+    /// of issuer still needs it. The first choice is the bridge Secret, which members mount during the change, and the
+    /// second is the Secret that the spec names now. The second may have another CA, with which a restarted member
+    /// could not join the others. So it is used only once a member is already down for lack of the former
+    /// Secret.</summary>
+    /// <param name="former">The name of the deleted Secret.</param>
     /// <returns>Null if no change of issuer needs the former Secret, or if no stand-in can be used.</returns>
     public async Task<V1Secret?> FindStandInAsync(
         ClusterLayout layout, TlsPort port, string former, CancellationToken token)
@@ -89,8 +92,11 @@ internal sealed class TlsBridge(IKubernetesClient client, TimeProvider clock)
         (layout.Cluster.Status?.Problems ?? []).Any(problem => problem.Reason == $"Pod{PodProblem.NotStarting}" &&
             problem.Message.Contains($"\"{secret}\" not found", StringComparison.Ordinal));
 
-    /// <summary>Returns the bridge's data for a step. The bridge starts as a copy of the old issuer's Secret. It then
-    /// gains the new issuer's CA, and only after that the new certificate and key.</summary>
+    /// <summary>Returns the data of the bridge, which is the Secret that members mount during a change of certificate
+    /// issuer. The bridge starts as a copy of the old issuer's Secret. It then gains the new issuer's CA, and only
+    /// after that the new certificate and key.</summary>
+    /// <param name="issued">The Secret of the issuer that applies in this step.</param>
+    /// <param name="before">The existing bridge Secret; null if there is none yet.</param>
     private static Dictionary<string, byte[]> DataOf(IssuerStep step, V1Secret issued, V1Secret? before)
     {
         V1Secret start = step <= IssuerStep.Copying ? issued : before ?? issued;

@@ -61,6 +61,7 @@ internal sealed record LoginSecret(string Name)
 
     /// <summary>Returns two environment variables with the given names, which pass the user name and the password to a
     /// container.</summary>
+    /// <param name="isOptional">Whether the container may start although the Secret or its keys are missing.</param>
     public V1EnvVar[] Variables(string ofUser, string ofPassword, bool isOptional)
     {
         return

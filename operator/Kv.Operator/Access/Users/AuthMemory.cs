@@ -11,12 +11,14 @@ internal sealed class AuthMemory
 {
     private readonly ConcurrentDictionary<string, CheckedUser> _users = new();
 
-    /// <summary>The state for which the cached results are valid: the cluster's ID together with its client TLS state,
-    /// etcd's auth revision, and whether authentication is on.</summary>
+    /// <summary>The state of the cluster when the operator last checked that its etcd users match the KvUsers. If the
+    /// state differs later, all users are checked again. <c>Cluster</c> joins two facts in one text: the cluster's ID,
+    /// and the TLS state of its client port. <c>Revision</c> is etcd's auth revision, which rises with each change to
+    /// users or roles. <c>IsEnabled</c> says whether authentication is on.</summary>
     public (string? Cluster, ulong Revision, bool IsEnabled) State { get; set; }
 
-    /// <summary>The time of the oldest check of a KvUser, so every KvUser's Secret has been read since then. Null if
-    /// the last pass has left work undone, or has found a problem.</summary>
+    /// <summary>The time since which the Secret of every KvUser has been read at least once. It decides when the
+    /// Secrets are read again. Null if the last pass has left work undone, or has found a problem.</summary>
     public DateTimeOffset? CheckedSince { get; set; }
 
     /// <summary>The TLS credentials and the login with which the operator connected in the last complete pass. If they
@@ -24,8 +26,8 @@ internal sealed class AuthMemory
     /// that password.</summary>
     public (TlsCredentials? Trust, MemberLogin? Login) CheckedWith { get; set; }
 
-    /// <summary>The operator's own users, as they were last set up in etcd; null if they have not been set
-    /// up.</summary>
+    /// <summary>The etcd users of the operator and its Jobs, as they were last set up in etcd; null if they have not
+    /// been set up.</summary>
     public OwnUsers? Own { get; set; }
 
     /// <summary>The etcd user names that KvUsers asked for when the operator last finished deleting the users that no
@@ -54,7 +56,8 @@ internal sealed class AuthMemory
 }
 
 /// <summary>The result of the operator's last check of one KvUser.</summary>
-/// <param name="Input">A fingerprint of the check's inputs, other than etcd's state and the Secret.</param>
+/// <param name="Input">A fingerprint of the KvUser's and the cluster's settings at that check. A different fingerprint
+/// causes a new check. It does not cover etcd's state or the Secret.</param>
 /// <param name="Password">The password that the etcd user has. It is empty if the user has no password, and null if the
 /// user is not ready.</param>
 internal sealed record CheckedUser(string Input, string? Password, DateTimeOffset At);

@@ -66,8 +66,8 @@ public sealed class AuthReconciler(
             return WhileWorking;
         }
 
-        // Right after the operator's start, a routine pass for a settled cluster waits until the cluster's own
-        // controller has looked at the cluster, because that controller finds the member to call.
+        // Right after the operator's start, a periodic pass for a cluster with no work in progress waits until the
+        // cluster's own controller has looked at the cluster, because that controller finds the member to call.
         if (RoutineWork.IsCurrent && cluster.IsSettled() && !clusters.HasLookedAt(cluster))
             return defaults.Pace.BetweenPolls(WhileStarting);
         if (RoutineWork.IsCurrent && await IsUnchangedAsync(layout, cancellationToken))
@@ -94,9 +94,9 @@ public sealed class AuthReconciler(
         return pause;
     }
 
-    /// <summary>Whether a routine pass can be skipped: the last pass has finished all work, the KvUsers' Secrets need
-    /// not be read again yet, and no client has changed users or roles since. The spec and the KvUsers are not compared
-    /// here, because a change to them causes a pass that is not routine.</summary>
+    /// <summary>Whether a routine (periodic) pass over a cluster's users can be skipped: the last pass has finished all
+    /// work, the KvUsers' Secrets need not be read again yet, and no client has changed users or roles since. The spec
+    /// and the KvUsers are not compared here, because a change to them causes a pass that is not routine.</summary>
     private async Task<bool> IsUnchangedAsync(ClusterLayout layout, CancellationToken cancellationToken)
     {
         if (_memories.GetValueOrDefault(layout.Uid) is not { } memory || IsRereadDue(layout, memory))
@@ -133,8 +133,8 @@ public sealed class AuthReconciler(
         if (layout.IsStandby)
             return await PrepareStandbyAsync(layout, users, status, cancellationToken);
 
-        // The seal of a promotion refuses changes to users. The next attempt comes soon, because clients need their
-        // passwords as soon as the seal is lifted.
+        // A newly promoted standby is sealed against all writes, including changes to users. The next attempt comes
+        // soon, because clients need their passwords as soon as the seal is lifted.
         if (clusters.ViewOf(layout.Cluster) is { } view && PromotionRules.HasPromotionSeal(view))
             return WhileWaiting;
 

@@ -50,6 +50,7 @@ internal static class EtcdUser
 
     /// <summary>Creates or corrects the etcd user of a KvUser, so that the user has the password, its own role with the
     /// spec's permissions, and no other role.</summary>
+    /// <param name="found">The users and roles that etcd had at the start of the pass.</param>
     /// <param name="password">The password that the user must have. If this is null, a new user gets no password, and
     /// the password of an existing user is left alone.</param>
     /// <param name="isRenewed">Whether the password was just generated. The test login with it is then skipped, because
@@ -144,6 +145,7 @@ internal static class EtcdUser
     }
 
     /// <summary>Makes an existing etcd user accept the password, or else deletes the user.</summary>
+    /// <param name="isRenewed">Whether the password was just generated, so that etcd cannot have it yet.</param>
     /// <returns>False if the user was deleted, and must be added again. That is necessary if the password cannot be
     /// shown to work, because etcd cannot give a password to a user that was created without a password.</returns>
     private static async Task<bool> TryKeepLoginAsync(
@@ -165,5 +167,6 @@ internal static class EtcdUser
     }
 }
 
-/// <summary>The users and roles of a cluster at the start of a pass.</summary>
+/// <summary>The etcd users and roles of a cluster at the start of a pass over its KvUsers, and whether authentication
+/// was on.</summary>
 internal sealed record AuthListing(bool IsEnabled, HashSet<string> Users, HashSet<string> Roles);

@@ -12,6 +12,8 @@ internal sealed record OwnUsers((string User, string Password) Operator, (string
 {
     public const string Root = "root";
 
+    /// <summary>Reads the logins of the operator and its Jobs from their Secrets.</summary>
+    /// <param name="login">The login with which the operator calls the members now; null if it has none.</param>
     /// <exception cref="UserProblemException">A Secret is missing or incomplete.</exception>
     public static async Task<OwnUsers> ReadAsync(
         IKubernetesClient client, ClusterLayout layout, MemberLogin? login, CancellationToken cancellationToken)
@@ -38,6 +40,7 @@ internal sealed record OwnUsers((string User, string Password) Operator, (string
 
     /// <summary>Makes sure that the operator's user and the Jobs' user exist in etcd with their passwords, that
     /// <c>root</c> exists, and that all three have the role root.</summary>
+    /// <param name="isEnabled">Whether authentication is on, without which no password can be tested.</param>
     public async Task KeepAsync(
         IKubernetesClient client,
         ClusterLayout layout,

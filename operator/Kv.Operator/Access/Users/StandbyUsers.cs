@@ -6,9 +6,9 @@ using Kv.Operator.Clusters.Configuration;
 
 namespace Kv.Operator.Access.Users;
 
-/// <summary>Writes the Secrets of a standby's KvUsers, so that applications can be deployed before a promotion. These
-/// KvUsers are reported as ready although their credentials do not work yet, as is the standby itself, because
-/// deployment tools would otherwise wait for them forever.</summary>
+/// <summary>Writes the Secrets of a standby's KvUsers, so that applications can be deployed before the standby is
+/// promoted to a serving cluster. These KvUsers are reported as ready although their credentials do not work yet, as is
+/// the standby itself, because deployment tools would otherwise wait for them forever.</summary>
 internal sealed class StandbyUsers(
     IKubernetesClient client, ClusterLayout layout, AuthMemory memory, UserStatus statuses, TimeProvider clock)
 {
@@ -67,6 +67,9 @@ internal sealed class StandbyUsers(
         await statuses.WriteAsync(user, phase, message, add: null, token);
     }
 
+    /// <param name="holder">The name of the KvUser that is entitled to the etcd user name.</param>
+    /// <param name="matchesSource">Whether the standby's KvUsers are known to equal those of the source cluster that it
+    /// follows.</param>
     /// <returns>The message for the KvUser's status.</returns>
     private async Task<string> WriteSecretAsync(
         V1KvUser user, string holder, bool matchesSource, CancellationToken token)

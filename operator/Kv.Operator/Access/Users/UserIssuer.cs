@@ -17,6 +17,7 @@ internal sealed record UserIssuer(AuthorityState? Authority, string? Bundle)
 
     /// <summary>Returns the user's present certificate if it has the right name and needs no renewal, and otherwise
     /// issues a new certificate.</summary>
+    /// <param name="held">The present certificate; null to force a new one.</param>
     /// <param name="name">The common name; null if the user logs in with a password and needs the certificate only for
     /// the TLS handshake. etcd's JSON gateway refuses a client whose certificate has a common name.</param>
     public IssuedCertificate Keep(IssuedCertificate? held, string? name, DateTimeOffset now)

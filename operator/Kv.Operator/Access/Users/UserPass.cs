@@ -65,6 +65,8 @@ internal sealed class UserPass(
 
     /// <summary>Removes the etcd users that the operator created and that no KvUser asks for. The informer's cache may
     /// be stale or empty, so the KvUsers are listed from the API server first.</summary>
+    /// <param name="found">The users and roles that etcd had at the start of the pass.</param>
+    /// <param name="wanted">The etcd user names that the cached KvUsers ask for.</param>
     /// <returns>False if there were too many such users for one pass.</returns>
     private async Task<bool> RemoveOrphansAsync(
         AuthListing found, IEnumerable<string> wanted, CancellationToken cancellationToken)
@@ -98,6 +100,10 @@ internal sealed class UserPass(
 
     /// <summary>Sets up one KvUser. If a problem prevents that, the problem is written to the KvUser's
     /// status.</summary>
+    /// <param name="holder">The name of the KvUser that is entitled to the etcd user name.</param>
+    /// <param name="input">A fingerprint of the settings, which shows whether they changed since the last
+    /// check.</param>
+    /// <param name="found">The users and roles that etcd had at the start of the pass.</param>
     /// <returns>The password that the etcd user has; empty if it has none, null if the user is not ready.</returns>
     private async Task<string?> KeepOrReportAsync(
         V1KvUser user, string holder, string input, AuthListing found, CancellationToken cancellationToken)
@@ -128,6 +134,10 @@ internal sealed class UserPass(
 
     /// <summary>Writes a KvUser's Secret, then its etcd user, and then its status. Returns the user's password, which
     /// is empty if the user has none.</summary>
+    /// <param name="holder">The name of the KvUser that is entitled to the etcd user name.</param>
+    /// <param name="input">A fingerprint of the settings, which shows whether they changed since the last
+    /// check.</param>
+    /// <param name="found">The users and roles that etcd had at the start of the pass.</param>
     private async Task<string> KeepAsync(
         V1KvUser user, string holder, string input, AuthListing found, CancellationToken cancellationToken)
     {

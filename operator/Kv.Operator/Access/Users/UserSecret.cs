@@ -43,7 +43,7 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
         user.Spec.Login is { } login ? login == UserLoginKind.Password : !NeedsCertificate || _hadPassword;
 
     /// <summary>Returns a text that changes whenever the KvUser's spec changes, or an annotation requests new
-    /// credentials.</summary>
+    /// credentials. The caller compares the text to find the KvUsers that need another check.</summary>
     public static string WishOf(V1KvUser user) =>
         $"{user.Generation()} {string.Join(' ', RenewalAnnotations.Select(request => user.GetAnnotation(request)))}";
 
@@ -65,11 +65,13 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
         }
         catch (KubernetesException exception) when (exception.IsRefusal)
         {
-            // The refusal is ignored here. The KvUser's status reports it once the cluster serves, when the Secret is
-            // written.
+            // The refusal is ignored here. The KvUser's status reports it once the cluster has a working member, when
+            // the Secret is written.
         }
     }
 
+    /// <summary>Creates or updates the KvUser's Secret, and renews the password or certificate if that is
+    /// due.</summary>
     /// <returns>The password, if any; whether it is new; whether the Secret had one before; and when the credentials
     /// were made.</returns>
     /// <exception cref="UserProblemException">The Secret cannot be written as the spec asks.</exception>
