@@ -22,8 +22,8 @@ internal static class JobDeadline
 
     private const string RunSeconds = $"{Names.Group}/run-seconds";
 
-    /// <summary>The run limit for a Job whose command detects stalls by itself. This limit only serves to end a process
-    /// that cannot exit, for example on a hung mount.</summary>
+    /// <summary>The run limit for the container of a Job whose command detects stalls by itself. This limit only serves
+    /// to end a process that cannot exit, for example on a hung mount.</summary>
     private static readonly TimeSpan LastResort = TimeSpan.FromDays(7);
 
     public static void Set(V1Job job, TimeSpan startMax, TimeSpan runMax)

@@ -48,8 +48,8 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
     /// error.</summary>
     public JobFailure? Failure { get; private init; }
 
-    /// <summary>If the Job failed because it found a backup file that belongs to another owner, this is that owner.
-    /// Otherwise the value is null.</summary>
+    /// <summary>If the Job failed because it found a backup file that was written for another owner, this is the owner
+    /// that is recorded with the file. Otherwise the value is null.</summary>
     public string? OtherOwner { get; private init; }
 
     /// <summary>Whether the Job could not delete a backup file because the bucket still has a lock on the

@@ -125,6 +125,7 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
 
     /// <summary>Deletes a Job that cannot start and was built from settings that have since changed, so that the caller
     /// can create the Job again with the new settings. Returns whether the Job was deleted.</summary>
+    /// <param name="answer">The Job's progress, as read from its pods.</param>
     public async Task<bool> DropIfStuckAsync(V1Job job, JobResult answer, ClusterLayout layout, CancellationToken token)
     {
         bool cannotStart = answer is { Problem: not null, HasStarted: false };
@@ -137,12 +138,17 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
     /// <summary>Finds out whether Kubernetes has failed the Job, or whether the Job's container has run for too long.
     /// This method does not delete the Job, so that the caller keeps seeing the failure instead of starting the Job
     /// again at once.</summary>
+    /// <param name="answer">The Job's progress, as read from its pods.</param>
     /// <returns>A condition that describes the failure, or null if the Job has not failed.</returns>
     public V1JobCondition? FailureOf(V1Job job, JobResult answer) =>
         JobConditions.FailureOf(job) ?? JobDeadline.FindOverrun(job, answer.RunningSince, clock.GetUtcNow());
 
-    /// <summary>Deletes a Job whose container has run for too long, or has not started in time. This is for callers
-    /// that report a final failure, after which the Job must not go on writing.</summary>
+    /// <summary>Deletes a Job whose container has run for too long, or that has had no running container for too long.
+    /// This is for callers that report the failure as final, because a Job that was reported as failed must not go on
+    /// writing data.</summary>
+    /// <param name="answer">The Job's progress, as read from its pods.</param>
+    /// <param name="idleMax">How long the Job may be without a running container. The limit for a running container is
+    /// stored in an annotation of the Job.</param>
     /// <returns>A condition that says why the Job has failed, whether this method ended the Job or Kubernetes did. Null
     /// if the Job has not failed.</returns>
     public async Task<V1JobCondition?> EndIfLateAsync(
@@ -156,6 +162,7 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
 
     /// <summary>Deletes a Job that has had no running container for <paramref name="idleMax"/>. The Job's own deadline
     /// allows for a large database, and would end the Job much later.</summary>
+    /// <param name="answer">The Job's progress, as read from its pods.</param>
     /// <returns>A condition that says why the Job has failed, whether this method ended the Job or Kubernetes did. Null
     /// if the Job has not failed.</returns>
     public async Task<V1JobCondition?> FailIfIdleAsync(
@@ -175,6 +182,7 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
     }
 
     /// <summary>Deletes a failed pod that a sidecar keeps running, so that the Job makes its next attempt.</summary>
+    /// <param name="answer">The Job's progress, which names such a pod if there is one.</param>
     public async Task RetryAsync(JobResult answer, CancellationToken cancellationToken)
     {
         if (answer.LingeringPod is { } pod)

@@ -13,6 +13,9 @@ namespace Kv.Operator.Resources.MemberPods;
 /// <code>
 /// kvoperator.io/home: claim=NAMESPACE/NAME uid=CLAIM-UID volume=PV-NAME kubernetes=CA-HASH bootstrap=SOURCE-HASH
 /// </code></summary>
+/// <param name="Kubernetes">A hash of the API server's CA, which identifies the Kubernetes cluster.</param>
+/// <param name="Bootstrap">What spec.bootstrap named as the origin of the data: "etcd", a hash of the snapshot source,
+/// or nothing.</param>
 public sealed record ClaimHome(string Claim, string Uid, string Volume, string Kubernetes, string Bootstrap)
 {
     /// <summary>Returns the identity that the claim has now, for comparison with the identity that is stored in the

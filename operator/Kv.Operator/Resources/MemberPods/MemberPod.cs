@@ -34,6 +34,9 @@ public static class MemberPod
 
     /// <summary>Builds a member's pod: the template that all of the member's pods share, plus the settings that depend
     /// on how this pod starts. Only the template counts for <see cref="HashOf"/>.</summary>
+    /// <param name="initialCluster">The value of --initial-cluster, which is used only if the member joins a
+    /// cluster.</param>
+    /// <param name="isServing">Whether the pod gets the label by which the clients' Service selects it.</param>
     public static V1Pod Build(
         ClusterLayout layout, string member, PodStart start, string initialCluster, bool isServing)
     {
@@ -92,7 +95,7 @@ public static class MemberPod
 
     /// <summary>Reads from the flags of a member's pod whether a port accepts plain text, TLS or both. A port that
     /// accepts both is always reported as <see cref="TlsMode.PlainPreferred"/>.</summary>
-    /// <returns>Null if the pod runs no member, and so has no listen URL for the port.</returns>
+    /// <returns>Null if the pod runs no member, and so has no HTTP or HTTPS listen URL for the port.</returns>
     internal static TlsMode? ModeOf(V1Pod pod, TlsPort port)
     {
         string prefix = port == TlsPort.Client ? "--listen-client-urls=" : "--listen-peer-urls=";

@@ -27,7 +27,8 @@ internal static class PeerAdmission
         IsWanted(layout) ? [Flag + string.Join(',', ExtraHosts(layout).Prepend(layout.HostOf(member)))] : [];
 
     /// <summary>Whether the pod should have the flag that restricts its peers, but lacks the flag. That happens if the
-    /// pod was created during an adoption, or by an earlier operator that did not set the flag.</summary>
+    /// pod was created while the operator was taking over an etcd cluster, or by an earlier operator that did not set
+    /// the flag.</summary>
     public static bool IsMissingIn(ClusterLayout layout, V1Pod pod) =>
         IsWanted(layout) && !MemberPod.HasFlag(pod, Flag);
 

@@ -108,6 +108,7 @@ internal static class Spread
 
     /// <summary>Loosens the spreading rules of a pod whose volume is tied to a zone or a node. The pod can run nowhere
     /// else, so those rules could only keep the pod from being scheduled.</summary>
+    /// <param name="isTiedToNode">Whether the volume is tied to one node, and not only to a zone.</param>
     public static void Relax(V1Pod pod, ClusterLayout layout, bool isTiedToNode)
     {
         if (pod.Spec.TopologySpreadConstraints is [{ } zones])

@@ -25,8 +25,8 @@ public static class VolumePreparation
     public static string UrlOf(StoreAccess access, string key) =>
         (access.Root ?? $"file://{SnapshotFolder}/") + Escape(key);
 
-    /// <summary>Returns the kv-node arguments that restore a member's data directory from a snapshot or an
-    /// archive.</summary>
+    /// <summary>Returns the kv-node arguments that restore a member's data directory from a snapshot or an archive (the
+    /// continuous backup of a cluster's log).</summary>
     public static List<string> RestoreArguments(ClusterLayout layout, string member, RestoreSource source)
     {
         bool searchesFolder = source is { IsFolder: true, Archive: null };
@@ -66,7 +66,8 @@ public static class VolumePreparation
     }
 
     /// <summary>Adds the init container that turns the data which a standby has replayed into the data of the promoted
-    /// cluster's first member. The container needs no access to the archive.</summary>
+    /// cluster's first member. The container needs no access to the backup that the standby replayed.</summary>
+    /// <param name="recovery">The record of the standby's promotion.</param>
     public static void Promote(V1Pod pod, ClusterLayout layout, RecoveryRecord recovery)
     {
         string[] modeFlags = recovery.Seal is { } seal
@@ -143,6 +144,7 @@ public static class VolumePreparation
     /// a new cluster's first member.</summary>
     /// <param name="occasion">A text that becomes part of the cluster token, so that the new cluster gets a new ID even
     /// if the same KvCluster formed the cluster that was copied.</param>
+    /// <param name="newRevision">The lowest revision with which the new cluster may begin; 0 for no minimum.</param>
     public static void Detach(V1Pod pod, ClusterLayout layout, string member, string occasion, long newRevision = 0)
     {
         V1Container container = Add(
@@ -217,9 +219,9 @@ public static class VolumePreparation
             ? login.Variables("KV_RESTORE_ROOT_USER", "KV_RESTORE_ROOT_PASSWORD", isOptional: false)
             : [];
 
-    /// <summary>Returns the settings with which a switchover starts the promoted member: writes stay blocked at first,
-    /// and leases get time for their clients to move. The settings are environment variables, because the image of an
-    /// earlier release would reject unknown flags.</summary>
+    /// <summary>Returns the settings with which the planned promotion of a standby (a switchover) starts the first
+    /// member: writes stay blocked at first, and leases get time for their clients to move. The settings are
+    /// environment variables, because the image of an earlier release would reject unknown flags.</summary>
     private static V1EnvVar[] SwitchoverVariables(ClusterLayout layout) =>
     [
         new() { Name = "KV_PROMOTE_SEALED", Value = "true" },

@@ -52,7 +52,8 @@ public static class SharedObjects
 
     /// <summary>Builds the PodDisruptionBudget. The budget keeps a quorum available, computed from the current or the
     /// desired number of voters, whichever is larger, so that the budget does not loosen during scaling.</summary>
-    /// <param name="isPinned">Whether evicting the only member could lose its data.</param>
+    /// <param name="isPinned">Whether the cluster's only member must stay on its node, because evicting it could lose
+    /// its data.</param>
     public static V1PodDisruptionBudget Budget(ClusterLayout layout, int voters, bool isPinned = false)
     {
         int size = Math.Max(voters, layout.Spec.Replicas);

@@ -9,9 +9,10 @@ using Kv.Operator.Resources.Pods;
 
 namespace Kv.Operator.Resources.ToolPods;
 
-/// <summary>Builds the pod that inspects a restored volume without starting a member on the volume, and reads that
-/// pod's result. The pod has the member's name and placement, and returns its result in its termination message. See
-/// <see cref="Clusters.Planning.Rules.CopyRules"/> for the whole procedure.</summary>
+/// <summary>Builds the pod that reads what a volume holds after a backup tool has restored it, without starting a
+/// member on the volume, and reads that pod's result. The pod has the member's name and placement, and returns its
+/// result in its termination message. See <see cref="Clusters.Planning.Rules.CopyRules"/> for the whole
+/// procedure.</summary>
 public static class InspectionPod
 {
     private const string ResultFile = "/dev/termination-log";

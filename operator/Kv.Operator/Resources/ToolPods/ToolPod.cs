@@ -12,9 +12,9 @@ using Kv.Operator.Resources.Pods;
 namespace Kv.Operator.Resources.ToolPods;
 
 /// <summary>Builds the tool pods, which are the helper pods that run beside the members: the pods of all Jobs, the
-/// archiver, the standby, and the trial pods that test whether a standby could be promoted. The plugin's Jobs instead
-/// copy the archiver's pod, and a tool that works on a member's volume copies that member's pod. All of these pods
-/// follow <see cref="ToolPodRules"/>.</summary>
+/// archiver (which backs up the cluster's log), the standby, and the trial pods that test whether a standby could be
+/// promoted. The kubectl plugin's Jobs instead copy the archiver's pod, and a tool that works on a member's volume
+/// copies that member's pod. All of these pods follow <see cref="ToolPodRules"/>.</summary>
 /// <remarks>A tool pod runs the kv-node image on a node that could run a member, and meets the restricted Pod Security
 /// Standard.</remarks>
 internal static class ToolPod

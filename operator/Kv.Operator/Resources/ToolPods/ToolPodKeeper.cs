@@ -83,8 +83,9 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
     private static bool IsRunning(V1Pod pod, WantedPod wanted) =>
         !string.IsNullOrEmpty(pod.Status.PodIP) && ProblemOf(pod, wanted) is null;
 
-    /// <summary>Creates the wanted pod, after deleting a predecessor that cannot run beside it. The creation is left to
-    /// a later pass while an old pod still uses the quota or the volume that the new pod needs.</summary>
+    /// <summary>Creates a helper's pod with the wanted settings, after deleting the pod with earlier settings (the
+    /// predecessor) if that cannot run beside it. The creation is left to a later pass while an old pod still uses the
+    /// quota or the volume that the new pod needs.</summary>
     private async Task<KeptPod> ReplaceAsync(
         ClusterLayout layout, WantedPod wanted, V1Pod? predecessor, V1Pod[] pods, CancellationToken token)
     {
@@ -173,6 +174,7 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
 
     /// <summary>Describes the problem if the pod that holds the helper's volume will not go away without a user's help.
     /// Returns null if waiting is enough.</summary>
+    /// <param name="holder">The old pod that still mounts the volume which the new pod needs.</param>
     private Assessment? DescribeWait(ClusterLayout layout, V1Pod holder)
     {
         string delete = $"kubectl delete pod {holder.Name()} -n {holder.Namespace()}";

@@ -2,8 +2,8 @@ using System.Text.Json.Nodes;
 
 namespace Kv.Operator.Resources.ToolPods;
 
-/// <summary>Applies the settings that every pod of the operator or the plugin must have, except the members' pods. Add
-/// a rule for all of these pods here, and its test to ToolPodTests.</summary>
+/// <summary>Applies the settings that every pod of the operator or the kubectl plugin must have, except the members'
+/// pods. Add a rule for all of these pods here, and its test to ToolPodTests.</summary>
 /// <remarks>The rules work on JSON, because the plugin compiles this file too and has no Kubernetes types. A rule must
 /// be safe to apply twice, because a pod may be a copy of a pod that already follows the rules. The rules cover only
 /// the pod as a whole, because each tool sets its containers later. A new rule replaces each running archiver and
