@@ -8,7 +8,9 @@ using Kvoperator;
 
 namespace Kv.Operator.StatusPage;
 
-/// <summary>Renders one cluster: its state, current operation, members, snapshots and conditions.</summary>
+/// <summary>Renders one cluster's section of the status page: its state, current operation, members, snapshots and
+/// conditions.</summary>
+/// <param name="history">The samples of the cluster's size and writes, for the charts.</param>
 /// <param name="isAlone">Whether this is the only cluster on the page. The section then starts expanded. Otherwise it
 /// starts collapsed to one row.</param>
 internal sealed class ClusterSection(

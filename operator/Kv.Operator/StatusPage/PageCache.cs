@@ -6,18 +6,19 @@ namespace Kv.Operator.StatusPage;
 /// <param name="time">The clock.</param>
 internal sealed class PageCache(Func<PageData> read, TimeProvider time)
 {
-    /// <summary>The minimum interval between renders.</summary>
+    /// <summary>The shortest time before the status page's HTML is built again, so that frequent changes to clusters
+    /// cost little CPU time. It is also the shortest time between two updates sent to a browser.</summary>
     public static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
-    /// <summary>The page is rendered again at this age even if no change was signalled, because a change in the
-    /// operator's own health raises no notification.</summary>
+    /// <summary>The status page's HTML is built again at this age even if no change was signalled, because a change in
+    /// the operator's own health raises no notification.</summary>
     public static readonly TimeSpan ViewMax = TimeSpan.FromSeconds(10);
 
     private readonly Lock _lock = new();
     private TaskCompletionSource _changed = NewChangeSignal();
     private RenderedPage? _last;
 
-    /// <summary>Signals that displayed data may have changed. Never blocks.</summary>
+    /// <summary>Signals that the data on the status page may have changed. Never blocks.</summary>
     public void OnChange()
     {
         TaskCompletionSource changed;
@@ -31,8 +32,8 @@ internal sealed class PageCache(Func<PageData> read, TimeProvider time)
         changed.TrySetResult();
     }
 
-    /// <summary>Returns the cached page, and first renders the page again if it is out of date. A signalled change
-    /// shows after at most a second.</summary>
+    /// <summary>Returns the cached status page, and first builds its HTML again if it is out of date. A signalled
+    /// change shows after at most a second.</summary>
     public RenderedPage Read()
     {
         lock (_lock)
@@ -58,9 +59,9 @@ internal sealed class PageCache(Func<PageData> read, TimeProvider time)
 
     private static TaskCompletionSource NewChangeSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>One render of the page.</summary>
+    /// <summary>The status page as it was built at one moment.</summary>
     /// <param name="View">The content.</param>
     /// <param name="Changed">Completes when the content may be out of date.</param>
-    /// <param name="At">The timestamp of the render.</param>
+    /// <param name="At">When the page was built, as a timestamp of the TimeProvider.</param>
     internal sealed record RenderedPage(PageView View, Task Changed, long At);
 }

@@ -7,7 +7,7 @@ namespace Kv.Operator.StatusPage;
 /// <summary>Streams updates of the status page as server-sent events. A stream first gets all sections of the page, and
 /// then the sections that have changed, at most once a second. The number of streams is limited, and clients that stop
 /// reading are disconnected.</summary>
-/// <param name="feed">The source of the page.</param>
+/// <param name="feed">The cache that supplies the status page's current HTML.</param>
 /// <param name="time">The clock for delays.</param>
 /// <param name="stop">A token whose cancellation ends all streams.</param>
 internal sealed class PageStreams(PageCache feed, TimeProvider time, CancellationToken stop)
@@ -27,7 +27,7 @@ internal sealed class PageStreams(PageCache feed, TimeProvider time, Cancellatio
     /// disconnected.</summary>
     public TimeSpan WriteMax { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>The number of open streams.</summary>
+    /// <summary>The number of open event streams, which update the status page in browsers.</summary>
     public int Count => Volatile.Read(ref _count);
 
     public async Task ServeAsync(HttpContext context)
@@ -86,9 +86,9 @@ internal sealed class PageStreams(PageCache feed, TimeProvider time, Cancellatio
         }
     }
 
-    /// <summary>Builds a server-sent event with the sections that have changed since the stream's last event, and
-    /// records their hashes in <paramref name="sentHashes"/>. If nothing has changed, returns an SSE comment, which
-    /// keeps the connection alive.</summary>
+    /// <summary>Builds a server-sent event with the status page's sections that have changed since the stream's last
+    /// event, and records their hashes in <paramref name="sentHashes"/>. If nothing has changed, returns an SSE
+    /// comment, which keeps the connection alive.</summary>
     private static string MessageOf(PageView view, Dictionary<string, string> sentHashes)
     {
         PageView.Part[] changed = [.. view.Parts.Where(part => sentHashes.GetValueOrDefault(part.Id) != part.Hash)];

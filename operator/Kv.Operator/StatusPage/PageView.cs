@@ -6,12 +6,12 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.StatusPage;
 
-/// <summary>The rendered page, in sections that can be replaced individually: the summary and one per cluster.
-/// </summary>
+/// <summary>The HTML of the status page, in sections that can be replaced individually: the summary and one per
+/// cluster.</summary>
 internal sealed class PageView
 {
-    /// <summary>The most clusters that the page shows, which limits the size of the page and of each event stream.
-    /// Clusters with problems are listed first, so the healthy clusters are the first to be left out.</summary>
+    /// <summary>The most clusters that the status page shows, which limits the size of the page and of each event
+    /// stream. Clusters with problems are listed first, so the healthy clusters are the first to be left out.</summary>
     public const int ClustersMax = 200;
 
     private const string Summary = "summary";
@@ -73,12 +73,12 @@ internal sealed class PageView
 
         """);
 
-    /// <summary>A replaceable section of the page.</summary>
+    /// <summary>A section of the status page that the browser can replace without reloading the rest.</summary>
     internal sealed class Part
     {
         private const int HashBytes = 9;
 
-        /// <param name="id">Identifies the section across renders.</param>
+        /// <param name="id">Identifies the section each time the status page is built.</param>
         /// <param name="news">A text that screen readers announce whenever the text changes. The text may be
         /// empty.</param>
         /// <param name="inner">The content.</param>

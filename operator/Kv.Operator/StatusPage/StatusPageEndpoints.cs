@@ -9,7 +9,7 @@ public sealed class StatusPageEndpoints
     private readonly PageCache _feed;
     private readonly PageStreams _streams;
 
-    /// <param name="read">Reads the caches; called at most once a second.</param>
+    /// <param name="read">Reads the page's data from the informer caches. It is called at most once a second.</param>
     /// <param name="time">The clock for delays.</param>
     /// <param name="cancellationToken">Ends the event streams.</param>
     public StatusPageEndpoints(Func<PageData> read, TimeProvider time, CancellationToken cancellationToken)
@@ -24,7 +24,7 @@ public sealed class StatusPageEndpoints
     {
     }
 
-    /// <summary>Signals that displayed data may have changed.</summary>
+    /// <summary>Signals that the data on the status page may have changed.</summary>
     public void OnChange() => _feed.OnChange();
 
     /// <summary>Answers a request for <c>/</c> with the HTML of the status page.</summary>

@@ -2,7 +2,8 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.StatusPage;
 
-/// <summary>Renders the summary: this process's state and the number of clusters in each state.</summary>
+/// <summary>Renders the summary at the top of the status page: this operator process's state and the number of clusters
+/// in each state.</summary>
 /// <param name="data">The page's data.</param>
 /// <param name="shown">The number of clusters on the page.</param>
 internal sealed class SummarySection(PageData data, int shown)
