@@ -15,8 +15,8 @@ internal sealed class HeapTrimmer(TimeProvider time) : BackgroundService
     /// and takes long with many clusters.</summary>
     private const int UsualRestFactor = 50;
 
-    /// <summary>Once the process has grown by more than <see cref="GrowthMax"/> bytes, the next forced collection waits
-    /// for only this many times the length of the last one.</summary>
+    /// <summary>Once the process has grown by more than <see cref="GrowthMax"/> bytes since the last forced garbage
+    /// collection, the next one waits for only this many times the length of the last one.</summary>
     private const int GrownRestFactor = 10;
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);

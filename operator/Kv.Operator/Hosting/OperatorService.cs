@@ -97,7 +97,7 @@ internal sealed class OperatorService(
 
             // A change to a KvUser also triggers a pass of the user's cluster. Revoking a user's access needs a running
             // member, so after the operator starts, the revocation must not wait for the cluster's turn among the
-            // routine passes.
+            // periodic passes.
             .Watches<V1KvUser>(
                 _followed with { IsOptional = true },
                 user => [new ObjectKey(user.Namespace(), user.Spec.Cluster)],

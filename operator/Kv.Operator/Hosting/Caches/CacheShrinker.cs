@@ -14,8 +14,9 @@ internal sealed class CacheShrinker
 {
     private const int SharedMax = 10_000;
 
-    /// <summary>The annotation that identifies a shrunken snapshot. The annotation exists only in the cache. Its key
-    /// contains a colon, so the API server would never accept the key in a real object.</summary>
+    /// <summary>The annotation that identifies a finished KvSnapshot whose cached copy has lost its unneeded fields to
+    /// save memory. The annotation exists only in the cache. Its key contains a colon, so the API server would never
+    /// accept the key in a real object.</summary>
     private const string SettledAnnotation = "cache:settled";
 
     private static readonly Dictionary<string, string> OnlySettled = new() { [SettledAnnotation] = "" };

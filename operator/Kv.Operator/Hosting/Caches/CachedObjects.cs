@@ -75,8 +75,8 @@ public sealed class CachedObjects : IClusterObjects
 
     public int CountClusters() => _clusters.Count;
 
-    /// <summary>Whether a cluster's pass should go ahead of the routine passes, because the cached status or pods show
-    /// a problem or an unfinished change, or because a restore is under way.</summary>
+    /// <summary>Whether a cluster's pass should go ahead of the periodic passes of healthy clusters, because the cached
+    /// status or pods show a problem or an unfinished change, or because a restore is under way.</summary>
     public bool NeedsRepair(V1KvCluster cluster)
     {
         string key = KeyOf(cluster.Namespace() ?? "", cluster.Name());

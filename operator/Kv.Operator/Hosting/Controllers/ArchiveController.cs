@@ -11,7 +11,7 @@ namespace Kv.Operator.Hosting.Controllers;
 public sealed class ArchiveController(ArchiveReconciler reconciler) : ClusterPartController(
     cluster => cluster.Spec.Archive is not null || cluster.Status?.Archive is not null)
 {
-    /// <summary>Maps an archiver's pod to its cluster.</summary>
+    /// <summary>Maps the pod of an archiver, which continuously backs up a cluster's log, to that cluster.</summary>
     public static IEnumerable<ObjectKey> ClusterOf(V1Pod pod) =>
         pod.GetLabel(ArchiverPod.Label) is { } cluster ? [new ObjectKey(pod.Namespace(), cluster)] : [];
 

@@ -62,9 +62,10 @@ public sealed class KvClusterController(
         }
     }
 
-    /// <summary>Reconciles the cluster, then its standby or switchover tasks, and then its KvRestores. The later steps
-    /// run even if a member has rejected a call, because a restore may be the remedy for a cluster that rejects every
-    /// call. Returns the shortest requeue delay that a step asks for, or null if no step asks for a requeue.</summary>
+    /// <summary>Reconciles the cluster, then its tasks as a standby or as the source of a standby, and then its
+    /// KvRestores. The later steps run even if a member has rejected a call, because a restore may be the remedy for a
+    /// cluster that rejects every call. Returns the shortest requeue delay that a step asks for, or null if no step
+    /// asks for a requeue.</summary>
     private async Task<TimeSpan?> RunReconcilersAsync(
         string @namespace, string name, CancellationToken cancellationToken)
     {
