@@ -14,7 +14,8 @@ public enum PodStart
     /// of voting without its Raft state.</summary>
     Resume,
 
-    /// <summary>Back up the data, then start as the only member (--force-new-cluster).</summary>
+    /// <summary>Start as the surviving member of a cluster that has lost its quorum: back up the member's data
+    /// directory, then start as the only member (--force-new-cluster).</summary>
     Survive,
 
     /// <summary>Start as the first and only member of a restored cluster. The volume was either filled by a KvRestore,
@@ -28,11 +29,12 @@ public abstract record ClusterAction(string Why)
 {
     public virtual ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) => record;
 
-    /// <summary>Returns the record to save after the action. This write can be lost, so safety must not depend on it.
-    /// </summary>
+    /// <summary>Returns the record to save in the KvCluster's status after the action has succeeded. That write can be
+    /// lost in a crash, so safety must not depend on it.</summary>
     public virtual ClusterRecord RecordResult(ClusterRecord record, DateTimeOffset now) => record;
 
-    /// <summary>Whether the action changes neither the cluster nor its record.</summary>
+    /// <summary>Whether the action only waits or reports, and so changes neither the cluster nor the decisions that are
+    /// saved in its status.</summary>
     public virtual bool IsPassive => false;
 
     public sealed record Nothing(string Why) : ClusterAction(Why)
@@ -63,16 +65,17 @@ public abstract record ClusterAction(string Why)
             record with { ClusterId = ClusterId };
     }
 
-    /// <summary>Clears the cluster ID and the members from the record, so that later passes rebuild the record from the
-    /// volumes that were restored.</summary>
+    /// <summary>Clears the cluster ID and the members from the KvCluster's status, so that later passes rebuild both
+    /// from the volumes that a backup tool has restored.</summary>
     public sealed record ForgetCluster(string Why) : ClusterAction(Why)
     {
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) => record.WithoutCluster();
     }
 
-    /// <summary>Turns a stopped cluster, which was the source of a standby, into a standby itself by dropping its
-    /// members from the record. This change is recorded as a recovery. The members' volumes get that recovery's number,
-    /// so that a KvRestore can return to them.</summary>
+    /// <summary>Turns a stopped cluster into a standby, which follows the backups of a cluster at another site, by
+    /// dropping its members from the record. This change is recorded as a recovery. The members' volumes get that
+    /// recovery's number, so that a KvRestore can return to them.</summary>
+    /// <param name="Recovery">The sequence number of that recovery.</param>
     public sealed record BecomeStandby(int Recovery, string Why) : ClusterAction(Why)
     {
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
@@ -98,7 +101,7 @@ public abstract record ClusterAction(string Why)
     public sealed record Join(string Member, int Serial, bool IsSeed, string Why) : ClusterAction(Why)
     {
         /// <summary>The hash of the pod template that the new member tries. If this is null, the member gets the newest
-        /// template with which a member has already served.</summary>
+        /// template with which any member has already worked.</summary>
         internal string? RollsTo { get; init; }
 
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now)
@@ -112,8 +115,8 @@ public abstract record ClusterAction(string Why)
         }
     }
 
-    /// <summary>Adds an existing member back to the record, because the record in the status lacks that
-    /// member.</summary>
+    /// <summary>Adds an existing member back to the KvCluster's status, which may lack the member because the status
+    /// was lost.</summary>
     public sealed record RebuildStatus(string Member, int Serial, MemberPhase Phase, string Why) : ClusterAction(Why)
     {
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
@@ -146,8 +149,8 @@ public abstract record ClusterAction(string Why)
 
     public sealed record AdvanceRecovery(RecoveryStep Step, string Why) : ClusterAction(Why)
     {
-        /// <summary>The ID of the restored cluster. It is set only in the step that learns the ID, and is 0 in all
-        /// other steps.</summary>
+        /// <summary>The ID of the restored cluster. It is set only if the action saves the ID that the restored
+        /// cluster's first member has just reported, and is otherwise 0.</summary>
         internal ulong NewClusterId { get; init; }
 
         /// <summary>The record of the restored cluster's first member. It is set only in the step that replaces the old
@@ -262,7 +265,10 @@ public abstract record ClusterAction(string Why)
             record with { UpgradeSnapshot = new UpgradeSnapshot(From, Name, Attempt, At) };
     }
 
-    /// <summary>Deletes a pending KvSnapshot whose destination no longer matches the spec.</summary>
+    /// <summary>Deletes a pending KvSnapshot whose bucket or volume is no longer the one that the KvCluster's spec
+    /// names.</summary>
+    /// <param name="Version">The resource version that was observed. A KvSnapshot that has changed since is not
+    /// deleted.</param>
     public sealed record DropSnapshot(string Name, string Uid, string Version, string Why) : ClusterAction(Why);
 
     /// <summary>Removes an annotation that holds a user's request from the KvCluster. The annotation stays if its value
@@ -291,23 +297,26 @@ public abstract record ClusterAction(string Why)
 
     public sealed record RetainVolume(string Member, string Uid, string Why) : ClusterAction(Why);
 
-    /// <summary>Takes over a claim that a deleted KvCluster of the same name left behind.</summary>
+    /// <summary>Takes over a claim that a deleted KvCluster of the same name left behind, so that the member starts
+    /// again with the data on it.</summary>
     public sealed record ResumeVolume(string Member, string Uid, string Why) : ClusterAction(Why);
 
-    /// <summary>Starts a pod that reports what a volume holds.</summary>
+    /// <summary>Starts a temporary pod that mounts a member's claim and reports what data it holds.</summary>
     public sealed record InspectVolume(string Member, string Uid, string Why) : ClusterAction(Why)
     {
         internal AvoidedPlaces? Avoids { get; init; }
     }
 
-    /// <summary>Makes a claim whose data was copied from another cluster's volume the volume of a new cluster's first
-    /// member.</summary>
+    /// <summary>Chooses a claim whose data was copied from another cluster's volume, for example by a backup tool, as
+    /// the volume of a new cluster's first member.</summary>
+    /// <param name="OriginalId">The ID of the cluster from which the data was copied.</param>
     public sealed record TakeCopy(string Member, string Uid, ulong OriginalId, string Why) : ClusterAction(Why)
     {
         public long Revision { get; init; }
 
-        /// <summary>Whether the action also records the adoption of etcd as finished. A cluster that starts from a copy
-        /// must not join the etcd cluster that the original KvCluster has adopted.</summary>
+        /// <summary>Whether choosing the copied volume also records spec.bootstrap.fromEtcd as done. The spec may have
+        /// been copied along with the volume, and the new cluster must not join the running etcd cluster that the
+        /// original KvCluster took over.</summary>
         public bool EndsAdoption { get; init; }
 
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
@@ -331,15 +340,17 @@ public abstract record ClusterAction(string Why)
     /// <summary>Labels the pod so that the client Service selects it.</summary>
     public sealed record OpenToClients(string Member, string Uid, string Why) : ClusterAction(Why);
 
-    /// <summary>Deletes a pod that is no longer needed or is not serving.</summary>
+    /// <summary>Deletes a member's pod that is no longer needed or does not work.</summary>
+    /// <param name="Version">The resource version that was observed. A pod that has changed since is not
+    /// deleted.</param>
     public sealed record DeletePod(string Member, string Uid, string Version, string Why) : ClusterAction(Why)
     {
-        /// <summary>The template hash to save as the member's <see cref="MemberRecord.RolledTo"/>. If this is null, the
-        /// saved hash stays as it is.</summary>
+        /// <summary>The hash of the pod template that the member's next pod should try, which is saved as the member's
+        /// <see cref="MemberRecord.RolledTo"/>. If this is null, the saved hash stays as it is.</summary>
         internal string? RollsTo { get; init; }
 
-        /// <summary>The failed rollout to record, if the pod is deleted so that the member returns to the template with
-        /// which it last served. It is null for any other deletion.</summary>
+        /// <summary>The failed rollout to record, if the pod is deleted so that the member returns to the pod template
+        /// with which it last worked. It is null for any other deletion.</summary>
         internal FailedRollout? Failure { get; init; }
 
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now)
@@ -352,8 +363,10 @@ public abstract record ClusterAction(string Why)
         }
     }
 
-    /// <summary>Deletes a pod so that it is recreated. A dry run first checks that the API server would accept the new
-    /// pod.</summary>
+    /// <summary>Deletes a member's pod so that a later pass creates it again. A dry run first checks that the API
+    /// server would accept the new pod.</summary>
+    /// <param name="Version">The resource version that was observed. A pod that has changed since is not
+    /// deleted.</param>
     public sealed record RestartPod(string Member, string Uid, string Version, string Why) : ClusterAction(Why)
     {
         /// <summary>The template hash being rolled out; empty if the restart is not part of a rolling update.
@@ -363,7 +376,8 @@ public abstract record ClusterAction(string Why)
         /// <summary>Whether the restart is meant to repair an unhealthy member.</summary>
         public bool IsRepair { get; init; }
 
-        /// <summary>The membership before the restart.</summary>
+        /// <summary>The cluster's member list before the restart, as text. A rolling update saves it, in order to
+        /// notice an unexpected change of the membership.</summary>
         public string MembersNow { get; init; } = "";
 
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now)
@@ -377,8 +391,8 @@ public abstract record ClusterAction(string Why)
             };
         }
 
-        /// <summary>Counts the restart only after it has happened, because too many restarts get a member replaced.
-        /// </summary>
+        /// <summary>Counts a restart that is meant to repair the member. It is counted only after it has happened,
+        /// because the operator replaces a member that has had too many such restarts.</summary>
         public override ClusterRecord RecordResult(ClusterRecord record, DateTimeOffset now) => IsRepair
             ? record.Change(Member, member => member with { Restarts = member.Restarts + 1, RestartedAt = now })
             : record;
@@ -428,8 +442,9 @@ public abstract record ClusterAction(string Why)
             record.Change(Member, member => member with { DefragmentedAt = now });
     }
 
-    /// <summary>Lets a promoted standby accept writes, by lifting the seal (a ban on all writes) under which it
-    /// started.</summary>
+    /// <summary>Lets a standby cluster that has been promoted to serve clients accept writes, by lifting the seal (a
+    /// ban on all writes) under which it started.</summary>
+    /// <param name="Id">The ID of the seal.</param>
     public sealed record LiftSeal(string Id, string Why) : ClusterAction(Why);
 
     public sealed record Disarm(ulong MemberId, AlarmKind Kind, string Why) : ClusterAction(Why);

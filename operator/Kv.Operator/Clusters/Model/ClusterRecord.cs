@@ -13,10 +13,12 @@ public sealed record ClusterRecord
 
     public IReadOnlyList<MemberRecord> Members { get; init; } = [];
 
-    /// <summary>When the operator last compacted because a database was full.</summary>
+    /// <summary>When the operator last compacted the key history to make room in a full database; null if it never
+    /// has.</summary>
     public DateTimeOffset? CompactedAt { get; init; }
 
-    /// <summary>The store's revision when the operator last compacted a full database.</summary>
+    /// <summary>The store's revision when the operator last compacted a full database. Only a higher revision means
+    /// that there is new history to compact.</summary>
     public long CompactedRevision { get; init; }
 
     /// <summary>Since when a failed member has been waiting for its replacement; null if no replacement is
@@ -27,10 +29,11 @@ public sealed record ClusterRecord
     /// never has.</summary>
     public DateTimeOffset? MoveFailedAt { get; init; }
 
-    /// <summary>Since when fewer than a quorum of voters are known to be healthy.</summary>
+    /// <summary>Since when fewer than a quorum of voters are known to be healthy; null while the cluster has a
+    /// quorum.</summary>
     public DateTimeOffset? QuorumLostSince { get; init; }
 
-    /// <summary>The recovery in progress, if any.</summary>
+    /// <summary>The recovery that is replacing the cluster's data; null if none is in progress.</summary>
     public RecoveryRecord? Recovery { get; init; }
 
     public PastRecovery? LastRecovery { get; init; }
@@ -46,7 +49,8 @@ public sealed record ClusterRecord
 
     public FailedRollout? FailedRollout { get; init; }
 
-    /// <summary>The snapshot for the current upgrade; null if there is no upgrade, or if it has not started.</summary>
+    /// <summary>The progress of the snapshot that is taken before the members get a new version; null if there is no
+    /// upgrade, or if it has not started.</summary>
     public UpgradeSnapshot? UpgradeSnapshot { get; init; }
 
     /// <summary>The TLS state that the client and peer ports have reached. It is null until the cluster has
@@ -57,7 +61,8 @@ public sealed record ClusterRecord
     /// runs normally.</summary>
     public HibernationRecord? Hibernation { get; init; }
 
-    /// <summary>The ID that the cluster had when it last became a standby; 0 if it never has.</summary>
+    /// <summary>The ID that the cluster had before it last gave up its members to become the standby of another
+    /// cluster; 0 if it never has.</summary>
     public ulong SetAside { get; init; }
 
     public MemberRecord? Find(string name) => Members.FirstOrDefault(member => member.Name == name);
@@ -75,7 +80,8 @@ public sealed record ClusterRecord
     public ClusterRecord WithoutCluster() =>
         new() { NextSerial = NextSerial, AdoptedAt = AdoptedAt, LastRecovery = LastRecovery, SetAside = SetAside };
 
-    /// <summary>Clears the rolling update's saved membership. Call it before the operator itself changes the
+    /// <summary>Clears the member list that a rolling update has saved, so that the update does not take the next
+    /// change of the membership for an unexpected one. Call it before the operator itself changes the
     /// membership.</summary>
     public ClusterRecord ExpectingChange() => this with { MembersBeforeRoll = "" };
 
@@ -101,8 +107,8 @@ public sealed record ClusterRecord
             FailedRollout = FailedRollout?.Template == template ? FailedRollout with { At = null } : FailedRollout,
         };
 
-    /// <summary>Records that a rollout has failed on the named member. The member loses the template that the rollout
-    /// gave it, and the rollout ends.</summary>
+    /// <summary>Records that a rollout has failed on the named member. The member is no longer assigned the pod
+    /// template that the rollout gave it, and the rollout ends.</summary>
     public ClusterRecord Failing(string name, FailedRollout failure) =>
         Rolling(name, "") with { FailedRollout = failure, MembersBeforeRoll = "" };
 

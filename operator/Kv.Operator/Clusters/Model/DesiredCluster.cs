@@ -35,32 +35,35 @@ public sealed record DesiredCluster
     /// another cluster's volumes, and to start from their data.</summary>
     public bool TakesCopies { get; init; }
 
-    /// <summary>Whether the spec names a source for the initial data.</summary>
+    /// <summary>Whether spec.bootstrap names a backup or a running etcd cluster from which the cluster takes its
+    /// initial data.</summary>
     public bool HasBootstrap { get; init; }
 
     public bool IsStandby { get; init; }
 
-    /// <summary>The cluster ID in spec.standby.setAside. The standby keeps the volumes of that former cluster, but does
-    /// not use them. The value is 0 if the spec names no ID.</summary>
+    /// <summary>The cluster ID in spec.standby.setAside, with which a user turns a stopped cluster into a standby of
+    /// another site. The standby keeps the volumes of that former cluster, but does not use them. The value is 0 if the
+    /// spec names no ID.</summary>
     public ulong SetAside { get; init; }
 
-    /// <summary>The ID of the seal (a ban on all writes) that the cluster has or is about to get; null if there is no
-    /// such seal.</summary>
+    /// <summary>The ID of the seal (a ban on all writes) that the cluster has or is about to get, so that a standby at
+    /// another site can take over; null if there is no such seal.</summary>
     public string? Seal { get; init; }
 
-    /// <summary>The notice in this cluster's archive which says that a standby has been promoted to replace this
-    /// cluster; null if there is no such notice.</summary>
+    /// <summary>The notice which says that a standby at another site has been promoted to replace this cluster. The
+    /// standby writes it into this cluster's archive, the continuous backup of its log. This is null if there is no
+    /// such notice.</summary>
     public SeenSourceNotice? SourceNotice { get; init; }
 
     /// <summary>Whether the members must stop because a promoted standby has replaced this cluster, although
     /// spec.hibernated does not ask for that.</summary>
     public bool StopsItself { get; init; }
 
-    /// <summary>Whether this cluster, which no longer serves clients, must drop its members and become a
-    /// standby.</summary>
+    /// <summary>Whether this cluster, which no longer serves clients, must drop its members and become a standby, which
+    /// follows the backups of a cluster at another site.</summary>
     public bool BecomesStandby { get; init; }
 
-    /// <summary>Whether the operator may move members so that fewer share a node.</summary>
+    /// <summary>Whether the operator may move members so that fewer share a Kubernetes node.</summary>
     public bool SpreadsOverNodes { get; init; }
 
     /// <summary>Whether the operator may move members so that fewer share a zone.</summary>
@@ -85,7 +88,8 @@ public sealed record DesiredCluster
     /// computed.</summary>
     public TlsRecord TlsOfTemplate { get; init; }
 
-    /// <summary>When the next rollout window opens; null if a rollout may begin now.</summary>
+    /// <summary>When the next of spec.rolloutWindows opens, in which the operator may restart members for a rolling
+    /// update; null if a rollout may begin now.</summary>
     public DateTimeOffset? NextWindow { get; init; }
 
     /// <summary>The name of the member that a user has asked to become the leader; null if there is no such
@@ -100,7 +104,8 @@ public sealed record DesiredCluster
 
     public VolumeRetentionPolicy WhenDeleted { get; init; } = VolumeRetentionPolicy.Retain;
 
-    /// <summary>A member is defragmented once that would free this many bytes; 0 disables it.</summary>
+    /// <summary>The operator defragments a member's database once that would free this many bytes; 0 turns such
+    /// defragmentation off.</summary>
     public long DefragmentFromBytes { get; init; }
 
     /// <summary>The KvCluster's recover annotation, with which a user requests a restore; null if the annotation is not
@@ -111,16 +116,19 @@ public sealed record DesiredCluster
     /// disabled.</summary>
     public Version? Version { get; init; }
 
-    /// <summary>Why the requested version is refused; null if it is allowed.</summary>
+    /// <summary>Why the operator refuses to change the members to the version in the spec; null if the version is
+    /// allowed.</summary>
     public string? VersionRefusal { get; init; }
 
     /// <summary>The requested version change; null if there is none or it is refused.</summary>
     public DesiredUpgrade? Upgrade { get; init; }
 
-    /// <summary>Whether the cluster starts by adopting a running etcd cluster.</summary>
+    /// <summary>Whether the cluster starts by adopting a running etcd cluster: the operator's members join that
+    /// cluster, and later replace its members.</summary>
     public bool Adopts { get; init; }
 
-    /// <summary>Whether to remove the original etcd members once the new members have joined.</summary>
+    /// <summary>Whether the operator may remove the original members of an adopted etcd cluster once its own members
+    /// have joined.</summary>
     public bool IsAdoptionFinal { get; init; }
 
     /// <summary>The error in the spec, if the operator knows no earlier valid spec to fall back on. Such an error

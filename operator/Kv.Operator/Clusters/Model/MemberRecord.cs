@@ -38,7 +38,8 @@ public enum ReplacementCause
     Outvoted,
 }
 
-/// <summary>The saved state of one member.</summary>
+/// <summary>The state of one member that the operator saves in the KvCluster's status.</summary>
+/// <param name="Serial">The number at the end of the member's name, which is never reused.</param>
 public sealed record MemberRecord(string Name, int Serial)
 {
     public MemberPhase Phase { get; init; }
@@ -53,10 +54,12 @@ public sealed record MemberRecord(string Name, int Serial)
     /// <summary>Whether this is the first member, which bootstraps the cluster.</summary>
     public bool IsSeed { get; init; }
 
-    /// <summary>When the member stopped serving; null while it serves.</summary>
+    /// <summary>Since when the member has not been healthy, for example because it does not answer the operator; null
+    /// while it is healthy.</summary>
     public DateTimeOffset? SilentSince { get; init; }
 
-    /// <summary>The number of restarts by the operator since the member last served.</summary>
+    /// <summary>How often the operator has restarted the member's pod to repair it, since the member was last
+    /// healthy.</summary>
     public int Restarts { get; init; }
 
     public DateTimeOffset? RestartedAt { get; init; }
@@ -65,15 +68,16 @@ public sealed record MemberRecord(string Name, int Serial)
     /// member fails afterwards, the operator suspects the template rather than the member.</summary>
     public string RolledTo { get; init; } = "";
 
-    /// <summary>The template hash with which the member last served; empty if that is unknown.</summary>
+    /// <summary>The hash of the pod template with which the member last worked, and to which it returns if a rollout
+    /// fails; empty if that is unknown.</summary>
     public string Served { get; init; } = "";
 
-    /// <summary>Since when the member has failed to serve although its pod is on a Kubernetes node that is up; null if
+    /// <summary>Since when the member has been unhealthy although its pod is on a Kubernetes node that is up; null if
     /// the member is not failing in that way.</summary>
     public DateTimeOffset? FailingSince { get; init; }
 
     public DateTimeOffset? DefragmentedAt { get; init; }
 
-    /// <summary>Explains the current phase to users.</summary>
+    /// <summary>Explains to users why the member is in its current phase.</summary>
     public string Reason { get; init; } = "";
 }

@@ -34,11 +34,12 @@ public sealed record ObservedCluster
     /// cannot list the nodes, or did not list them because it is not considering moving a member.</summary>
     public IReadOnlyList<Place>? UsableNodes { get; init; }
 
-    /// <summary>Since when the status has said that the loss of one node or zone would cost the quorum.</summary>
+    /// <summary>Since when the status has said that the loss of one Kubernetes node or zone would cost the quorum; null
+    /// if there is no such risk, or if the operator is not considering moving a member.</summary>
     public DateTimeOffset? AtRiskSince { get; init; }
 
     /// <summary>Whether the PodDisruptionBudget blocks the eviction of the cluster's only member, because that member's
-    /// data would be lost with its node.</summary>
+    /// data would be lost with its Kubernetes node.</summary>
     public bool IsLastMemberPinned { get; init; }
 
     /// <summary>Whether the storage class allows volume expansion.</summary>
@@ -51,11 +52,11 @@ public sealed record ObservedCluster
     /// was not refused.</summary>
     public RefusedRollout? RefusedRollout { get; init; }
 
-    /// <summary>Why the bootstrap or recovery snapshot cannot be read; null if it can be, or if none is needed.
-    /// </summary>
+    /// <summary>Why the snapshot or log archive from which the cluster's first member is to be restored cannot be read;
+    /// null if it can be, or if none is needed.</summary>
     public string? SnapshotProblem { get; init; }
 
-    /// <summary>The KvRestores whose plan is confirmed, and that have not ended or been withdrawn.</summary>
+    /// <summary>The KvRestores that a user has confirmed, and that have not ended or been withdrawn.</summary>
     public IReadOnlyList<ObservedRestore> Restores { get; init; } = [];
 
     /// <summary>The status of the restored cluster's first member (<see cref="RecoveryRecord.Successor"/>) during a
@@ -70,20 +71,23 @@ public sealed record ObservedCluster
     /// template, so the members will then need a restart.</summary>
     public bool RaisesQuota { get; init; }
 
-    /// <summary>Whether a Service in spec.clientService.aliases does not select the operator's members yet.</summary>
+    /// <summary>Whether a Service in spec.clientService.aliases does not select the operator's members yet. The
+    /// operator takes such a Service over from an adopted etcd cluster, so that the clients keep their
+    /// address.</summary>
     public bool AwaitsAliases { get; init; }
 
     /// <summary>A message that says what must still happen before authentication matches spec.auth.enabled; null if
     /// there is nothing to wait for.</summary>
     public string? AwaitedAuth { get; init; }
 
-    /// <summary>The state of the etcd cluster being adopted; null if no adoption is in progress.</summary>
+    /// <summary>The state of the running etcd cluster whose members the operator is replacing with its own (an
+    /// adoption); null if no adoption is in progress.</summary>
     public ObservedSource? Source { get; init; }
 
     /// <summary>The pre-upgrade KvSnapshot named in the record; null if it does not exist.</summary>
     public ObservedUpgradeSnapshot? UpgradeSnapshot { get; init; }
 
-    /// <summary>The KvSnapshot that precedes hibernation; null if it does not exist.</summary>
+    /// <summary>The KvSnapshot that is taken before hibernation stops the members; null if it does not exist.</summary>
     public ObservedUpgradeSnapshot? LastSnapshot { get; init; }
 
     /// <summary>The names of the present and former members that have a separate claim for their write-ahead
@@ -105,14 +109,15 @@ public sealed record ObservedCluster
     /// <summary>Whether authentication is enabled in the store; null if no member could answer that question.</summary>
     public bool? IsAuthEnabled { get; init; }
 
-    /// <summary>Whether a snapshot is in progress. Checked only when a defragmentation is due; otherwise false.
-    /// </summary>
+    /// <summary>Whether a snapshot of the cluster is in progress, for which a defragmentation must wait. The operator
+    /// checks this only when a defragmentation is due; otherwise the value is false.</summary>
     public bool IsSnapshotRunning { get; init; }
 
     /// <summary>The number of consecutive failed leadership transfers.</summary>
     public int LeaderMoveFailures { get; init; }
 
-    /// <summary>When and why the last compaction failed; null if it succeeded.</summary>
+    /// <summary>When and why the operator's last compaction of the key history failed; null if it succeeded, or if
+    /// there was none.</summary>
     public (DateTimeOffset At, string Why)? CompactionFailure { get; init; }
 }
 
@@ -135,14 +140,17 @@ public sealed record MemberEntry(ulong Id, string Member, string PeerUrl)
     public bool IsOurs => !Member.StartsWith('~');
 }
 
-/// <summary>The observed state of an etcd cluster being adopted.</summary>
-/// <param name="ClusterId">Its ID; 0 if no endpoint responded.</param>
+/// <summary>The observed state of a running etcd cluster that is being adopted, which means that the operator replaces
+/// its members with its own.</summary>
+/// <param name="ClusterId">The etcd cluster's ID; 0 if none of its endpoints responded.</param>
 public sealed record ObservedSource(ulong ClusterId)
 {
-    /// <summary>The problem that blocks the adoption, if any.</summary>
+    /// <summary>The kind of problem that keeps the operator from adopting the etcd cluster; null if there is
+    /// none.</summary>
     public BlockReason? BlockReason { get; init; }
 
-    /// <summary>Describes the problem for users.</summary>
+    /// <summary>Describes for users what keeps the operator from adopting the etcd cluster; empty if nothing
+    /// does.</summary>
     public string Problem { get; init; } = "";
 
     /// <summary>The problems that block the adoption, with one message for each. <see cref="Problem"/> joins these

@@ -28,16 +28,17 @@ public sealed record ObservedPod(string Member, string Uid, string Version)
     /// </summary>
     public bool IsLeftOver { get; init; }
 
-    /// <summary>Whether a backup tool is still filling the pod's volume.</summary>
+    /// <summary>Whether a backup tool such as Velero is still copying files from its backup onto the pod's
+    /// volume.</summary>
     public bool IsBeingRestored { get; init; }
 
-    /// <summary>When the pod's init container finished converting another cluster's data into that of a new cluster.
-    /// The value is <see cref="DateTimeOffset.MaxValue"/> while the container's first attempt is running, and null in
-    /// all other cases.</summary>
+    /// <summary>When the pod's init container finished converting another cluster's data on its volume into that of a
+    /// new cluster. The value is <see cref="DateTimeOffset.MaxValue"/> while the container's first attempt is running,
+    /// and null in all other cases.</summary>
     public DateTimeOffset? DetachedAt { get; init; }
 
-    /// <summary>The progress of the inspection, if this pod only reports what its volume holds; null if the pod runs a
-    /// member.</summary>
+    /// <summary>The progress of the inspection, if this is a temporary pod that reports what data a member's volume
+    /// holds; null if the pod runs a member.</summary>
     public VolumeInspection? Inspection { get; init; }
 
     public required string Template { get; init; }
@@ -55,7 +56,8 @@ public sealed record ObservedPod(string Member, string Uid, string Version)
     /// <summary>The --initial-cluster value of a joining pod; empty if it starts from existing data.</summary>
     public string InitialCluster { get; init; } = "";
 
-    /// <summary>The number of the recovery that started this pod with --force-new-cluster; otherwise 0.</summary>
+    /// <summary>The sequence number of the recovery from quorum loss that started this pod with --force-new-cluster; 0
+    /// for any other pod.</summary>
     public int Recovery { get; init; }
 
     /// <summary>Whether the client Service may select the pod.</summary>
@@ -64,7 +66,7 @@ public sealed record ObservedPod(string Member, string Uid, string Version)
     /// <summary>The Kubernetes node; empty until the pod is scheduled.</summary>
     public string Node { get; init; } = "";
 
-    /// <summary>The zone of its node; empty if that is not known.</summary>
+    /// <summary>The zone of the pod's Kubernetes node; empty if that is not known.</summary>
     public string Zone { get; init; } = "";
 
     /// <summary>Recent restarts of the kv-node container since the pod was last ready.</summary>
@@ -81,25 +83,27 @@ public sealed record ObservedPod(string Member, string Uid, string Version)
     /// <summary>Whether the kubelet cannot get kv-node's image.</summary>
     public bool LacksImage { get; init; }
 
-    /// <summary>Whether the pod cannot start because it waits for an image, a Secret or a ConfigMap that only its old
-    /// settings name, and the present spec does not.</summary>
+    /// <summary>Whether the pod cannot start because it waits for an image, a Secret or a ConfigMap that an earlier
+    /// spec named, but the present spec no longer does. Such a thing may have been deleted for good.</summary>
     public bool AwaitsDroppedObject { get; init; }
 
     /// <summary>Whether kv-node reports progress in opening or repairing its database, or in catching up.</summary>
     public bool IsAdvancing { get; init; }
 
-    /// <summary>Whether damaged files keep the member from starting without help, because its own repair of them is
-    /// waiting or has failed.</summary>
+    /// <summary>Whether the member cannot start without help, because its database or log is damaged, and kv-node's own
+    /// repair of the files is waiting or has failed.</summary>
     public bool HasDamagedFiles { get; init; }
 
     /// <summary>When kv-node started. This is null if kv-node is not running, or if its container has been restarted in
     /// this pod.</summary>
     public DateTimeOffset? StartedAt { get; init; }
 
-    /// <summary>Whether kv-node's last error says that its data is damaged or missing.</summary>
+    /// <summary>Whether the error with which kv-node last exited says that the member's data directory is damaged or
+    /// missing.</summary>
     public bool ReportsBadData { get; init; }
 
-    /// <summary>Whether kv-node has exited because its volume has no room for a second database.</summary>
+    /// <summary>Whether kv-node has exited because it must replace its damaged database with a peer's, and its volume
+    /// has no room for both files.</summary>
     public bool LacksRoomToRepair { get; init; }
 
     /// <summary>Whether the member keeps failing to receive the leader's snapshot, and its volume is too small to hold
@@ -125,7 +129,8 @@ public sealed record ObservedPod(string Member, string Uid, string Version)
 
     public PodProblem Problem { get; init; }
 
-    /// <summary>The problem as described by Kubernetes.</summary>
+    /// <summary>Why the pod does not run or is not ready, as a clause for the cluster's status; empty if no cause is
+    /// known.</summary>
     public string ProblemText { get; init; } = "";
 
     /// <summary>The kinds of connections that the pod's client port accepts; null if the pod runs no member. The two

@@ -1,6 +1,7 @@
 namespace Kv.Operator.Clusters.Model;
 
-/// <summary>A KvRestore, with the state of the cluster for which it was prepared.</summary>
+/// <summary>A KvRestore, with the state that the cluster had when the operator showed the user what the restore would
+/// keep and lose. The planner compares that state with the present one before it begins the restore.</summary>
 /// <param name="Recovery">The recovery record that is stored when the restore begins.</param>
 /// <param name="ClusterId">The cluster's ID when the restore was prepared.</param>
 public sealed record ObservedRestore(RecoveryRecord Recovery, ulong ClusterId)
@@ -11,15 +12,16 @@ public sealed record ObservedRestore(RecoveryRecord Recovery, ulong ClusterId)
     /// <summary>Whether the restore may run only while the cluster has no quorum.</summary>
     public bool NeedsQuorumLoss { get; init; }
 
-    /// <summary>Whether the request names no survivor, so that the member with the most recent log must be
-    /// used.</summary>
+    /// <summary>Whether the KvRestore asks to rebuild the cluster from a surviving member but names none, so that the
+    /// member with the most recent Raft log must be used.</summary>
     public bool WantsBestSurvivor { get; init; }
 
     /// <summary>Whether a user has chosen the revision at which the restored cluster begins, and the restore's plan
     /// warns that this revision may be lower than one that clients have already seen.</summary>
     public bool MayGoBack { get; init; }
 
-    /// <summary>When the plan expires; null until the restore has a plan.</summary>
+    /// <summary>When the KvRestore's plan, which the user must confirm, expires. This is null until the restore has a
+    /// plan, and once the promotion of a standby can no longer be called off.</summary>
     public DateTimeOffset? ExpiresAt { get; init; }
 }
 
@@ -30,7 +32,7 @@ public sealed record AnnotatedRequest(string Text)
     /// <summary>Why the annotation has no effect; null if no problem is known.</summary>
     public string? Problem { get; init; }
 
-    /// <summary>Whether the request is a dry run or was already handled, and so does not keep a healthy cluster from
-    /// being Ready.</summary>
+    /// <summary>Whether the annotation asks for a dry run or was already handled, and so does not keep a healthy
+    /// cluster from being Ready.</summary>
     public bool IsHarmless { get; init; }
 }

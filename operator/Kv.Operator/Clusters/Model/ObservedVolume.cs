@@ -7,13 +7,15 @@ public sealed record ObservedVolume(string Member, string Uid, string Version)
 
     public bool IsTerminating { get; init; }
 
-    /// <summary>Whether the member's pods get the default memory request and limit.</summary>
+    /// <summary>Whether the claim has the annotation that gives its member's pods the operator's default memory request
+    /// and limit. Clusters that have run without a limit lack it, because they may need more.</summary>
     public bool HasDefaultMemory { get; init; }
 
     /// <summary>Whether the bound volume no longer exists, or is reachable only from a deleted node.</summary>
     public bool IsLost { get; init; }
 
-    /// <summary>The ID of the cluster whose data the volume holds; 0 if it has not been marked.</summary>
+    /// <summary>The ID of the cluster whose data the volume holds, from an annotation that the operator puts on the
+    /// claim; 0 if the claim has no such annotation yet.</summary>
     public ulong MarkedFor { get; init; }
 
     /// <summary>Whether the volume was kept after its member left, and now belongs to no member.</summary>
@@ -37,18 +39,19 @@ public sealed record ObservedVolume(string Member, string Uid, string Version)
     public VolumeOrigin Origin { get; init; }
 
     /// <summary>Whether a backup tool restored this claim from the backup of a running cluster that had the same
-    /// spec.bootstrap as the present KvCluster.</summary>
+    /// spec.bootstrap as the present KvCluster. The new cluster should then resume from the claim, instead of
+    /// bootstrapping again.</summary>
     public bool IsRestoredWithSpec { get; init; }
 
-    /// <summary>The ID of the cluster from which this volume was copied. It is set from the moment that the operator
-    /// chooses this copy to start from, until the volume is annotated with the new cluster's ID. At all other times it
-    /// is 0.</summary>
+    /// <summary>The ID of the cluster from which this volume was copied, for example by a backup tool. It is set from
+    /// the moment that the operator chooses this volume for a new cluster's first member, until the volume is annotated
+    /// with the new cluster's ID. At all other times it is 0.</summary>
     public ulong CopyOf { get; init; }
 
     public bool IsChosenCopy => IsOurs && !IsRetained && CopyOf != 0;
 
-    /// <summary>The revision that an inspection found on this volume, if the volume is the copy that the cluster starts
-    /// from; 0 if the revision is not known.</summary>
+    /// <summary>If a new cluster starts from this volume, which was copied from another cluster, the highest revision
+    /// that was found on any of the copied volumes; 0 if that revision is not known.</summary>
     public long CopiedRevision { get; init; }
 
     /// <summary>Returns the revision at which a new cluster begins if it starts from this copied volume.</summary>
@@ -65,11 +68,12 @@ public sealed record ObservedVolume(string Member, string Uid, string Version)
     /// fenced.</summary>
     public int? FencedBy { get; init; }
 
-    /// <summary>The UID of the KvRestore that writes restored data onto this volume. It is null for other volumes, and
-    /// as soon as a member may have run on this volume.</summary>
+    /// <summary>The UID of the KvRestore that writes restored data onto this volume, and with which the volume is
+    /// deleted. It is null for other volumes, and as soon as a member may have run on this volume.</summary>
     public string? PreparedFor { get; init; }
 
-    /// <summary>The value of the annotation that identifies this claim as a standby's volume; null for any other
+    /// <summary>The value of the annotation that identifies this claim as the volume of a standby, which replays
+    /// another cluster's log onto it. The value may say how far that replay has come. It is null for any other
     /// volume.</summary>
     public string? StandbyNote { get; init; }
 

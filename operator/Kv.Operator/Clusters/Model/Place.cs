@@ -7,7 +7,7 @@ public sealed record Place(string Node, string Zone);
 /// strings rather than collections, so that two actions with the same names compare as equal.</summary>
 public sealed record AvoidedPlaces(string Nodes, string Zones)
 {
-    /// <summary>Whether the nodes are avoided only because they already run other members that will stay
-    /// there.</summary>
+    /// <summary>Whether the nodes are avoided for no other reason than that each already runs another member, which
+    /// will stay there.</summary>
     public bool AreFull { get; init; }
 }

@@ -7,18 +7,20 @@ public sealed record PlanTimeouts
     /// <summary>The polling interval while an operation is in progress.</summary>
     public TimeSpan Recheck { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>The operator restarts a member that has not served for this long. The delay gives the kubelet time to
-    /// restart the container first.</summary>
+    /// <summary>The operator restarts the pod of a member that has been unhealthy for this long. The delay gives the
+    /// kubelet time to restart the container first.</summary>
     public TimeSpan SilentBeforeRestart { get; init; } = TimeSpan.FromMinutes(2);
 
-    /// <summary>The delay between a member's first and second restart. It doubles with each further restart.</summary>
+    /// <summary>The delay between the operator's first and second restart of an unhealthy member. It doubles with each
+    /// further restart.</summary>
     public TimeSpan BetweenRestarts { get; init; } = TimeSpan.FromMinutes(2);
 
-    /// <summary>A member is replaced after this many unsuccessful restarts.</summary>
+    /// <summary>The operator replaces a member that is still unhealthy after it has restarted the member's pod this
+    /// many times.</summary>
     public int RestartsMax { get; init; } = 3;
 
-    /// <summary>After this many container restarts, a member's data is presumed bad, provided that its template works
-    /// on another member.</summary>
+    /// <summary>After this many container restarts, a member's data directory is presumed damaged, provided that
+    /// another member works with the same pod template.</summary>
     public int CrashesMax { get; init; } = 5;
 
     /// <summary>A learner that has not caught up within this time is removed, because it blocks other repairs.
@@ -37,7 +39,8 @@ public sealed record PlanTimeouts
     /// The delay exists because a registry may fail for only a moment.</summary>
     public TimeSpan ImageMissingFor { get; init; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>The delay before a failed template is tried again. It grows fourfold with each attempt.</summary>
+    /// <summary>The delay before a rollout tries a pod template again with which a member has failed. It grows fourfold
+    /// with each attempt.</summary>
     public TimeSpan BetweenRollouts { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <summary>The delay before a rollout asks the API server again for a pod that the API server has refused. The
@@ -45,11 +48,12 @@ public sealed record PlanTimeouts
     /// turn.</summary>
     public TimeSpan BetweenRefusals { get; init; } = TimeSpan.FromSeconds(25);
 
-    /// <summary>The delay before a member tries new settings again that have failed, if it cannot return to its old
-    /// settings because they name something that no longer exists.</summary>
+    /// <summary>The delay before a member tries a failed pod template again, if the member cannot return to its old
+    /// template because that names an image, a Secret or a ConfigMap which no longer exists.</summary>
     public TimeSpan BetweenTriesWithoutWayBack { get; init; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>How long a restarted member must be ready before the next one is restarted.</summary>
+    /// <summary>In a rolling update, how long a restarted member must be ready before the next member is
+    /// restarted.</summary>
     public TimeSpan StableBeforeNext { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>A loss of quorum shorter than this is treated as transient.</summary>
@@ -66,10 +70,12 @@ public sealed record PlanTimeouts
     /// a member. The delay gives a node drain time to finish.</summary>
     public TimeSpan MoveAfter { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>A move is cancelled if its new pod has not started within this time.</summary>
+    /// <summary>The operator cancels the move of a member to a better node or zone if the new pod has not started
+    /// within this time.</summary>
     public TimeSpan MoveStartDeadline { get; init; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>The retry delay after a cancelled move.</summary>
+    /// <summary>How long the operator waits after it has cancelled the move of a member to a better node or zone,
+    /// before it tries another move.</summary>
     public TimeSpan BetweenMoves { get; init; } = TimeSpan.FromHours(6);
 
     /// <summary>The retry delay after a failed compaction. Other actions continue meanwhile.</summary>
@@ -85,8 +91,9 @@ public sealed record PlanTimeouts
     /// time to reboot.</summary>
     public TimeSpan NodeTimeout { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>How long pods and clients get to load a changed Secret, and how long clients must have stopped using
-    /// TLS or plain text before it is refused.</summary>
+    /// <summary>During a change of the TLS settings, how long pods and clients get to load a changed Secret. It is also
+    /// how long no client must have used the old kind of connection (TLS or plain text) before the members refuse that
+    /// kind.</summary>
     public TimeSpan TrustSettling { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <summary>How long a cluster may take to regain its quorum after hibernation. After this time, the missing quorum
@@ -94,8 +101,8 @@ public sealed record PlanTimeouts
     public TimeSpan WakeDeadline { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <summary>How long the restored cluster's first member may take to start, counted from when the restore began to
-    /// switch clusters. After this time, the restore brings the old cluster back. A member whose process is running
-    /// gets four times as long, so that it can load a large database.</summary>
+    /// replace the old cluster. After this time, the restore brings the old cluster back. A member whose process is
+    /// running gets four times as long, so that it can load a large database.</summary>
     public TimeSpan SwitchDeadline { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <summary>How long the kubelet gets to expand a mounted file system before the pod is restarted.</summary>

@@ -23,8 +23,8 @@ public sealed record PodTemplate(string Hash, string Settings)
 
     public long QuotaBytes { get; init; }
 
-    /// <summary>Whether this template's image is too old to read the storage version that the members' data has
-    /// now.</summary>
+    /// <summary>Whether this template's image is too old to read the members' databases, because a newer version has
+    /// raised their storage version since.</summary>
     public bool IsTooOld { get; init; }
 
     /// <summary>A key for comparing the authentication settings of templates. Two templates have the same key if their
@@ -37,7 +37,9 @@ public sealed record PodTemplate(string Hash, string Settings)
 /// <param name="Error">The message for users.</param>
 public sealed record RefusedRollout(ClusterAction.RestartPod Restart, string Error, DateTimeOffset At);
 
-/// <summary>The evidence that the desired template does not work.</summary>
+/// <summary>Records that a member, or a Job that tried the image and flags, has failed with the desired pod
+/// template.</summary>
+/// <param name="Template">The hash of the pod template that failed.</param>
 /// <param name="Member">The member on which the template failed. It is empty if a Job found the error before any member
 /// tried the template.</param>
 public sealed record FailedRollout(string Template, string Member, string Error)
@@ -52,7 +54,7 @@ public sealed record FailedRollout(string Template, string Member, string Error)
     /// be stopped to find out.</summary>
     public bool ShowsInCheck { get; init; }
 
-    /// <summary>Whether the member has served again with its old settings, which confirms that the new template caused
-    /// the failure, and not the member itself.</summary>
+    /// <summary>Whether the member has worked again with its old settings, which confirms that the new pod template
+    /// caused the failure, and not the member itself.</summary>
     public bool IsConfirmed { get; init; }
 }

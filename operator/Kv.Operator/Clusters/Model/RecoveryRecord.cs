@@ -1,13 +1,15 @@
 namespace Kv.Operator.Clusters.Model;
 
-/// <summary>Where the data of a recovery comes from.</summary>
+/// <summary>Where the data comes from in a recovery, which replaces a cluster's data after a confirmed
+/// KvRestore.</summary>
 public enum RecoverySource
 {
     Survivor,
     Snapshot,
     Archive,
 
-    /// <summary>The most recent of the volumes that an earlier recovery has set aside.</summary>
+    /// <summary>The recovery returns to the most recent of the member volumes that an earlier recovery took out of use
+    /// and kept.</summary>
     OldVolumes,
     Standby,
 }
@@ -15,43 +17,48 @@ public enum RecoverySource
 /// <summary>The steps of a recovery. Each is saved before it starts.</summary>
 public enum RecoveryStep
 {
-    /// <summary>The operator stops all pods. No data is lost yet, and the user can still withdraw the
-    /// request.</summary>
+    /// <summary>The operator stops all of the cluster's pods. No data is lost yet, and the user can still withdraw the
+    /// request for the recovery.</summary>
     Fencing,
 
     /// <summary>The operator takes all claims out of use, except that of the surviving member that supplies the data.
     /// That member starts with --force-new-cluster.</summary>
     Forcing,
 
-    /// <summary>The survivor restarts without --force-new-cluster.</summary>
+    /// <summary>The surviving member that supplies the data restarts without --force-new-cluster.</summary>
     Restarting,
 
-    /// <summary>The first member of the new cluster starts, outside the client Service. The old cluster is intact, so
-    /// the request can still be withdrawn.</summary>
+    /// <summary>The first member of the restored cluster starts, but the client Service does not select it yet. The old
+    /// cluster is intact, so the user can still withdraw the request for the recovery.</summary>
     Seeding,
 
     /// <summary>The operator takes the old members' claims out of use, which abandons the old cluster.</summary>
     Clearing,
 
-    /// <summary>The recovery annotation is removed.</summary>
+    /// <summary>The recovery has replaced the data. The operator removes the KvCluster's recover annotation, if that
+    /// annotation requested the recovery.</summary>
     Ending,
 }
 
-/// <summary>A recovery in progress. It is saved because it cannot be derived from observation.</summary>
-/// <param name="Request">The annotation's value, or the kind and name of the KvRestore.</param>
+/// <summary>A recovery in progress, which replaces a cluster's data from a backup, a surviving member or another
+/// volume. It is saved in the KvCluster's status, because it cannot be derived from observation.</summary>
+/// <param name="Request">What requested the recovery: the value of the KvCluster's recover annotation, or the kind and
+/// name of the KvRestore.</param>
 /// <param name="Number">The recovery's sequence number in this cluster, starting at 1.</param>
 public sealed record RecoveryRecord(string Request, int Number)
 {
     public RecoverySource Source { get; init; }
 
-    /// <summary>The member whose volume has the data; empty if the data has yet to be fetched.</summary>
+    /// <summary>The member whose volume has the data to recover from; empty if that data has yet to be fetched from a
+    /// backup.</summary>
     public string Member { get; init; } = "";
 
     /// <summary>The name of the KvSnapshot to restore; empty if the data comes from another source.</summary>
     public string Snapshot { get; init; } = "";
 
-    /// <summary>In a switchover, the ID of the seal that stopped the source's writes. The standby's data must match the
-    /// source's data at that seal. This is null for any other recovery.</summary>
+    /// <summary>In a switchover to this standby cluster, the ID of the seal (a ban on all writes) that stopped the
+    /// cluster at the other site. The standby's data must match that cluster's data at the seal. This is null for any
+    /// other recovery.</summary>
     public string? Seal { get; init; }
 
     /// <summary>The UID of the KvRestore that requested the recovery. It is empty if the recovery was begun by an
@@ -63,21 +70,21 @@ public sealed record RecoveryRecord(string Request, int Number)
     public long NewRevision { get; init; }
 
     /// <summary>The ID of the restored cluster. It is 0 until the first member of that cluster, <see cref="Member"/>,
-    /// serves.</summary>
+    /// has answered the operator as a working member.</summary>
     public ulong NewClusterId { get; init; }
 
     public RecoveryStep Step { get; init; }
 
     public DateTimeOffset StartedAt { get; init; }
 
-    /// <summary>The first member number that belongs to the time after the recovery began. Members with lower numbers
-    /// existed before the recovery.</summary>
+    /// <summary>The number that was next in line for a member's name when the recovery began. Members with lower
+    /// numbers belong to the old cluster.</summary>
     public int FirstSerial { get; init; }
 
     /// <summary>Returns the name of the restored cluster's first member, during the steps in which the recovery starts
-    /// that member and switches to it. Until that member serves, the record still lists the old members instead.
-    /// Returns null in other steps, if a surviving member supplies the data, or if no volume has the data
-    /// yet.</summary>
+    /// that member and puts it in the place of the old members. Until that member works, the cluster's status still
+    /// lists the old members instead. Returns null in other steps, if a surviving member supplies the data, or if no
+    /// volume has the data yet.</summary>
     public string? Successor()
     {
         bool startsNewMember = Source != RecoverySource.Survivor && Member.Length > 0;
@@ -96,7 +103,10 @@ public sealed record RecoveryRecord(string Request, int Number)
     };
 }
 
-/// <summary>A finished recovery.</summary>
+/// <summary>A recovery (the replacement of a cluster's data) that has ended, with or without success.</summary>
+/// <param name="Request">What requested the recovery, such as a KvRestore or the value of the recover
+/// annotation.</param>
+/// <param name="Number">The recovery's sequence number in this cluster, starting at 1.</param>
 public sealed record PastRecovery(string Request, int Number)
 {
     public string RestoreUid { get; init; } = "";
@@ -111,6 +121,6 @@ public sealed record PastRecovery(string Request, int Number)
 
     public DateTimeOffset EndedAt { get; init; }
 
-    /// <summary>Describes the result for users.</summary>
+    /// <summary>Describes for users how the recovery ended.</summary>
     public string Outcome { get; init; } = "";
 }

@@ -6,11 +6,12 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Clusters.Model;
 
-/// <summary>The parsed recover annotation of a KvCluster. The annotation is a short form of a KvRestore that includes
-/// its own confirmation: <c>survivor=MEMBER,confirm=UID</c>, <c>snapshot=NAME,confirm=UID</c> or
-/// <c>archive=MOMENT,confirm=CLUSTER_ID</c>. Only the archive form may stop a cluster that has a quorum, and that form
-/// is a dry run if it has no confirmation. The operator carries out each confirmed value only once, so a user adds
-/// <c>attempt=N</c> to repeat a request.</summary>
+/// <summary>The parsed recover annotation of a KvCluster, with which a user requests a restore. The annotation is a
+/// short form of a KvRestore that includes its own confirmation: <c>survivor=MEMBER,confirm=UID</c>,
+/// <c>snapshot=NAME,confirm=UID</c> or <c>archive=MOMENT,confirm=CLUSTER_ID</c>. Only the archive form, which restores
+/// from the continuous backup of the log, may stop a cluster that has a quorum. That form is a dry run if it has no
+/// confirmation. The operator carries out each confirmed value only once, so a user adds <c>attempt=N</c> to repeat a
+/// request.</summary>
 /// <param name="Text">The annotation value.</param>
 public sealed record RecoveryRequest(string Text)
 {
@@ -33,7 +34,8 @@ public sealed record RecoveryRequest(string Text)
 
     private string? Malformation { get; init; }
 
-    /// <summary>Returns null if the annotation is missing or empty.</summary>
+    /// <summary>Parses the value of a KvCluster's recover annotation. Returns null if the annotation is missing or
+    /// empty.</summary>
     public static RecoveryRequest? Read(string? annotation)
     {
         string text = (annotation ?? "").Trim();

@@ -30,7 +30,8 @@ public static class Releases
         ? tag
         : null;
 
-    /// <summary>The etcd version that an image tag stands for; null for an unknown release.</summary>
+    /// <summary>The etcd version that an image tag stands for; null if the tag is null or is a release that this
+    /// operator does not know.</summary>
     public static Version? EtcdVersionOf(Version? tag) => tag is not null && IsRelease(tag)
         ? Known.FirstOrDefault(each => VersionSteps.IsOf(tag, each.Release)).Etcd
         : tag;

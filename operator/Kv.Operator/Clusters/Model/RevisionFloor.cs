@@ -36,9 +36,9 @@ public static class RevisionFloor
         : Math.Max(0, (now - Epoch).Ticks / TimeSpan.TicksPerMicrosecond);
 
     /// <summary>Returns the revision at which a restored cluster begins, if the old cluster's highest revision is
-    /// known. The result is that revision plus a safety gap. The gap shrinks where it would pass the revision that is
-    /// derived from the time (<see cref="At"/>), because a later restore that has only the time to go by would then
-    /// lower the revision.</summary>
+    /// known. The result is that revision plus a safety gap. The gap shrinks if the result would exceed the revision
+    /// that is derived from the time (<see cref="At"/>). Otherwise a later restore, which may have only the time to go
+    /// by, would begin at a lower revision.</summary>
     public static long Above(long highest, DateTimeOffset now)
     {
         long byClock = At(now);
@@ -51,6 +51,7 @@ public static class RevisionFloor
     /// <summary>Returns the revision at which a restored cluster begins, if clients may have seen later revisions than
     /// the recorded one. The estimate is derived from the time, unless the recorded revision has already reached that
     /// value.</summary>
+    /// <param name="recorded">The highest revision that the old cluster is known to have reached.</param>
     /// <param name="lead">How far the cluster is known to have been ahead of the revision that is derived from the
     /// time; see <see cref="LeadOf"/>.</param>
     public static long Estimate(DateTimeOffset now, long recorded, long lead = 0)

@@ -23,7 +23,8 @@ public static class StoreSizing
     /// fitting.</param>
     public static bool FitsVolume(long bytes, long volumeBytes) => volumeBytes == 0 || bytes <= volumeBytes / 10 * 9;
 
-    /// <summary>Whether the data stays in the page cache, with a fifth of the memory left for the heap.</summary>
+    /// <summary>Whether a database of this size can stay in the page cache, with a fifth of the member's memory left
+    /// for kv-node's heap.</summary>
     /// <param name="limitBytes">The member's memory limit; 0 if it has no limit.</param>
     public static bool FitsMemory(long bytes, long limitBytes) => limitBytes == 0 || bytes <= limitBytes / 5 * 4;
 }

@@ -22,8 +22,8 @@ public enum TlsMode
     Tls,
 }
 
-/// <summary>The steps of a change of issuer. During the change, the members mount a temporary Secret that the operator
-/// writes, called the bridge.</summary>
+/// <summary>The steps in which a TLS port changes to certificates from another issuer. During the change, the members
+/// mount a temporary Secret that the operator writes, called the bridge.</summary>
 public enum IssuerStep
 {
     None,
@@ -72,7 +72,8 @@ public sealed record DesiredTls(TlsPort Port, TlsMode Mode)
     /// off clients that still connect in the old way.</summary>
     public bool IsForced { get; init; }
 
-    /// <summary>Whether the operator would have no way to authenticate in the desired mode.</summary>
+    /// <summary>Whether the operator could no longer log in to the members in the desired TLS mode, because it would
+    /// have neither a client certificate nor a password.</summary>
     public bool LeavesNoLogin { get; init; }
 
     /// <summary>Whether KvUsers would need certificates that the operator cannot get from the new issuer.</summary>
@@ -84,4 +85,5 @@ public sealed record DesiredTls(TlsPort Port, TlsMode Mode)
 
 /// <summary>A client that has recently used a port that accepts both TLS and plain text.</summary>
 /// <param name="Name">The client's IP address, and the client's pod if that is known.</param>
+/// <param name="Absence">How long ago the client last used the port.</param>
 public sealed record PortUser(string Name, bool HasTls, TimeSpan Absence);

@@ -25,19 +25,20 @@ public sealed record UpgradeSnapshot(string From, string Name, int Attempt, Date
     public UpgradeSnapshotStep Step { get; init; }
 }
 
-/// <summary>The observed state of the pre-upgrade KvSnapshot.</summary>
-/// <param name="IsOurs">Whether the operator created this KvSnapshot for the present upgrade.</param>
+/// <summary>The observed state of the KvSnapshot that the operator takes before an upgrade or a hibernation.</summary>
+/// <param name="IsOurs">Whether the operator created this KvSnapshot for the present upgrade or hibernation.</param>
 public sealed record ObservedUpgradeSnapshot(bool IsOurs)
 {
     /// <summary>Whether the snapshot is complete and verified.</summary>
     public bool IsGood { get; init; }
 
-    /// <summary>The UID of the observed object.</summary>
+    /// <summary>The UID of the KvSnapshot.</summary>
     public string Uid { get; init; } = "";
 
     public string Version { get; init; } = "";
 
-    /// <summary>Whether the snapshot has not started and its destination no longer matches the spec.</summary>
+    /// <summary>Whether the snapshot has not started, and its bucket or volume is no longer the one that the
+    /// KvCluster's spec names.</summary>
     public bool HasOutdatedDestination { get; init; }
 
     /// <summary>When the snapshot succeeded or failed; null while it is unfinished.</summary>

@@ -13,7 +13,8 @@ public static partial class VersionSteps
     /// <summary>The minor etcd versions that this operator supports, the oldest first.</summary>
     public static IReadOnlyList<Version> Known { get; } = [new(3, 6), new(3, 7)];
 
-    /// <summary>Returns null unless the text is a major.minor.patch version.</summary>
+    /// <summary>Parses a major.minor.patch version, which may have a leading "v" and a suffix. Returns null if the text
+    /// is null or is no such version.</summary>
     public static Version? Parse(string? text)
     {
         if (text is null)
@@ -57,7 +58,8 @@ public static partial class VersionSteps
     /// <summary>Why a version change is refused; null if it is allowed.</summary>
     /// <param name="from">The lowest etcd version among the members; null if unknown.</param>
     /// <param name="image">The target image.</param>
-    /// <param name="data">The storage version; null if not reported.</param>
+    /// <param name="data">The etcd storage version of the members' databases; null if no member has reported
+    /// one.</param>
     public static string? Refusal(Version? from, string image, Version? data)
     {
         if (OfImage(image) is not { } tag)
