@@ -6,9 +6,9 @@ namespace Kv.Operator.Clusters.Preparing;
 /// <summary>Turns the API server's refusal of an object into the problem that the cluster's status reports.</summary>
 internal static class ApiRefusal
 {
-    /// <summary>An object that the API server finds invalid was built from the spec, so the spec is reported as
-    /// invalid. An object that is forbidden, or that met a server error, may be accepted later without a change of the
-    /// spec.</summary>
+    /// <summary>Returns the problem to report for an object that the API server has refused. An object that the API
+    /// server finds invalid was built from the spec, so the spec is reported as invalid. An object that is forbidden,
+    /// or that met a server error, may be accepted later without a change of the spec.</summary>
     public static ClusterAction.Blocked ToProblem(KubernetesException refusal)
     {
         bool mayBeAcceptedLater = refusal.IsForbidden || refusal.IsServerFault;

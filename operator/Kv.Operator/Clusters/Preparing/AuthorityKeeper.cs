@@ -55,9 +55,10 @@ internal sealed class AuthorityKeeper(IKubernetesClient client, IClusterObjects 
         }
     }
 
-    /// <summary>Notes in the CA's Secret that the cluster's present request for a CA rotation has been handled. Call
-    /// this method when a KvCluster takes over the CA of an earlier KvCluster. The new manifest usually lacks the last
-    /// request, and that difference must not start a rotation.</summary>
+    /// <summary>Notes in the CA's Secret that the KvCluster's annotation that requests a CA rotation has been handled,
+    /// with its present value. Call this method when a KvCluster takes over the CA of an earlier KvCluster. The new
+    /// manifest usually lacks the earlier KvCluster's annotation, and that difference must not start a
+    /// rotation.</summary>
     public static void RecordRotationHandled(V1Secret secret, ClusterLayout layout) =>
         secret.SetAnnotation(Names.RotateAuthority, layout.Cluster.GetAnnotation(Names.RotateAuthority) ?? "");
 

@@ -30,7 +30,8 @@ internal sealed class ClusterPreparer(
     private readonly AuthorityKeeper _authority = new(client, cached);
     private readonly SharedObjectsReconciler _sharedObjects = new(client);
 
-    /// <param name="deletions">Null if the operator always uses a finalizer to clean up after a cluster.</param>
+    /// <param name="deletions">The watch that cleans up after deleted clusters without a finalizer; null if the
+    /// operator always uses a finalizer for that cleanup.</param>
     public async Task<Preparation> PrepareAsync(
         IClusterObjects objects,
         V1KvCluster cluster,
@@ -53,7 +54,8 @@ internal sealed class ClusterPreparer(
 
         Preparation preparation = await KeepObjectsAsync(objects, new Preparation(layout, desired), state, token);
 
-        // An adoption must not remove etcd's members while a Service of the clients still leads to those members.
+        // While a Service that the clients use still leads to the members of an adopted etcd cluster, the operator must
+        // not remove those members.
         bool awaitsAliases = !state.AreAliasesKept && ServiceAliases.Of(layout).Count > 0;
         return awaitsAliases
             ? preparation with { AwaitsAliases = true, Desired = desired with { IsAdoptionFinal = false } }
@@ -91,7 +93,8 @@ internal sealed class ClusterPreparer(
             client, cluster, changed => changed.Status = new() { ObservedUid = cluster.Uid() }, token);
     }
 
-    /// <returns>The given preparation, with the certificates and the first problem that occurred.</returns>
+    /// <returns>The given preparation, with the certificates for calls to the members, and the first problem that
+    /// occurred while the certificates, Services and other objects were written.</returns>
     private async Task<Preparation> KeepObjectsAsync(
         IClusterObjects objects, Preparation preparation, ReconcileState state, CancellationToken token)
     {

@@ -10,13 +10,15 @@ using Kv.Operator.Members;
 
 namespace Kv.Operator.Clusters.Preparing;
 
-/// <summary>The second half of step 1 of a pass: the writes that need no plan, but depend on what the members have
-/// answered. They run after the observation and before the plan. A learner therefore gets its quotas before the plan
-/// can promote it, and the plan sees the result of the Job that checks a rollout.</summary>
+/// <summary>The second half of step 1 of a reconcile pass: the writes that need no plan, but depend on what the members
+/// have answered. They run after the observation and before the plan. A learner therefore gets its quotas for key
+/// prefixes before the plan can promote it to a voter, and the plan sees the result of the Job that tries a new image
+/// and new flags.</summary>
 internal sealed class MemberPreparer(
     IKubernetesClient client, IMemberClient members, IClusterEvents events, TimeProvider clock)
 {
-    /// <returns>The observation, with the result of the rollout check added.</returns>
+    /// <returns>The observation, with the result of the Job that tries a new image and new flags before a member gets
+    /// them.</returns>
     public async Task<Observation> PrepareAsync(
         Preparation preparation, Observation observation, ReconcileState state, CancellationToken token)
     {

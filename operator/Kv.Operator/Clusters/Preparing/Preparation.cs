@@ -9,11 +9,12 @@ namespace Kv.Operator.Clusters.Preparing;
 /// was refused.</param>
 internal sealed record Preparation(ClusterLayout Layout, DesiredCluster Desired)
 {
-    /// <summary>The problem with a Service, a certificate or another shared object, as a blocked action or a wait; null
-    /// if all those objects are in order.</summary>
+    /// <summary>The problem with a Service, a certificate or another object that all members depend on, as a blocked
+    /// action or a wait; null if all those objects are in order.</summary>
     public ClusterAction? Problem { get; init; }
 
-    /// <summary>The certificates with which the operator asks the members; null if they could not be read.</summary>
+    /// <summary>The certificates with which the operator connects to the members; null if they could not be
+    /// read.</summary>
     public ClusterCertificates? Certificates { get; init; }
 
     /// <summary>Whether a Service that was taken over from an adopted etcd cluster does not lead to the operator's

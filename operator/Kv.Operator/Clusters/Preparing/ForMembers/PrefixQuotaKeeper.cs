@@ -24,8 +24,8 @@ public sealed class PrefixQuotaKeeper
     private static readonly TimeSpan ReadInterval = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
 
-    /// <summary>The interval at which a lasting failure is reported again, because Kubernetes deletes an event after an
-    /// hour.</summary>
+    /// <summary>The interval at which the event about a member that still lacks its prefix quotas is published again,
+    /// because Kubernetes deletes an event after an hour.</summary>
     private static readonly TimeSpan ReportInterval = TimeSpan.FromMinutes(30);
 
     private readonly Dictionary<string, (DateTimeOffset At, string Fingerprint, string Why)> _failed = [];
@@ -36,7 +36,8 @@ public sealed class PrefixQuotaKeeper
     /// <summary>The key prefixes that use the most space in the store. Any thread may read this property.</summary>
     public IReadOnlyList<PrefixRow> Largest => _largest;
 
-    /// <summary>Formats the quotas as JSON. Members parse the text as YAML, and JSON is valid YAML.</summary>
+    /// <summary>Formats spec.prefixQuotas as the text that is sent to the members; empty if there are no quotas. The
+    /// text is JSON. Members parse it as YAML, and JSON is valid YAML.</summary>
     public static string TextOf(IList<PrefixQuotaSpec>? quotas) => quotas is not { Count: > 0 }
         ? ""
         : $"[{string.Join(",\n", quotas.Select(JsonOf))}]";
@@ -97,8 +98,10 @@ public sealed class PrefixQuotaKeeper
         }
     }
 
-    /// <summary>Sends the quotas to a member if it has other quotas.</summary>
-    /// <returns>A sentence that says why the member lacks the quotas; null if there is no problem.</returns>
+    /// <summary>Sends the spec's quotas for key prefixes to a member, if the member reports other quotas.</summary>
+    /// <param name="text">The quotas as JSON; empty if the spec has none.</param>
+    /// <returns>A sentence that says why the member lacks the quotas; null if there is no problem, or if the member has
+    /// no address to send them to.</returns>
     private async Task<string?> SendAsync(
         ObservedMemberStatus member, string text, Observation observation, IMemberCalls calls, CancellationToken token)
     {

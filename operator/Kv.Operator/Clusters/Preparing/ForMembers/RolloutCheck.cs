@@ -17,8 +17,9 @@ public sealed class RolloutCheck
 {
     private static readonly TimeSpan RunMax = TimeSpan.FromMinutes(5);
 
-    /// <summary>The last check that found no error: its template hash, and the time of the failure that it followed, if
-    /// any. It is remembered because the pass that saw its Job end may not have saved the status.</summary>
+    /// <summary>The last Job that found no error in the image and flags: the hash of the pod template that it tried,
+    /// and the time of the failed rollout that it followed, if any. It is remembered because the pass that saw the Job
+    /// end may not have saved the status.</summary>
     private (string Template, DateTimeOffset? FailedAt) _lastCleared;
 
     private enum Outcome
@@ -36,7 +37,8 @@ public sealed class RolloutCheck
         Inconclusive,
     }
 
-    /// <summary>Starts the check or reads its result, if a check is due.</summary>
+    /// <summary>Starts the Job that tries the desired image and flags, or reads its result, if such a check is
+    /// due.</summary>
     /// <returns>The observed state, in which the record's failed rollout reflects the result of the check.</returns>
     public async Task<ObservedCluster> AdvanceAsync(
         IKubernetesClient client,
@@ -61,8 +63,9 @@ public sealed class RolloutCheck
         {
             Outcome.Failed => RecordError(context, earlier, result.Error),
 
-            // A check that proves nothing does not end a failure that a check can show. It also begins no failure,
-            // because a rollout that fails on a member is taken back anyway.
+            // If an earlier failure is of a kind that the Job can detect, a Job without a clear result does not end
+            // that failure. Such a Job also records no new failure, because a rollout that fails on a member is taken
+            // back anyway.
             Outcome.Inconclusive when earlier is { ShowsInCheck: true } => RecordError(context, earlier, earlier.Error),
             _ => Clear(template, earlier),
         };
@@ -98,9 +101,9 @@ public sealed class RolloutCheck
         return failure with { Error = error, At = context.Now, ShowsInCheck = true };
     }
 
-    /// <summary>Notes that the check has found no error, and returns the failure that remains. A failure that only a
-    /// check has seen is over. A failure on a member stays in the record until a member has tried the template again.
-    /// </summary>
+    /// <summary>Notes that the Job has found no error in this pod template, and returns the earlier failure if that
+    /// remains; otherwise null. A failure that only a Job has seen is over. A failure on a member stays in the record
+    /// until a member has tried the template again.</summary>
     private FailedRollout? Clear(string template, FailedRollout? earlier)
     {
         _lastCleared = (template, earlier?.At);
