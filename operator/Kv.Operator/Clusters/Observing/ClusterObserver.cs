@@ -92,8 +92,9 @@ internal sealed class ClusterObserver(
         };
     }
 
-    /// <summary>Adds the facts that follow from the finished observation and from the preparation, and starts or stops
-    /// the timers in the record, such as the time since which a member has been silent.</summary>
+    /// <summary>Adds the facts that follow from the finished observation and from step 1 of the pass. Also starts or
+    /// stops the timers that are saved in the status, such as the time since which a member has been
+    /// unhealthy.</summary>
     private static Observation AddDerivedFacts(Observation observation, Preparation preparation)
     {
         DesiredCluster desired = preparation.Desired;
@@ -162,8 +163,8 @@ internal sealed class ClusterObserver(
         return observed with { Restores = RestoreReader.Confirmed(restores, layout) };
     }
 
-    /// <summary>Adds the facts that matter only in some situations, such as an upgrade or a change of TLS. Each reader
-    /// makes its requests only in such a situation.</summary>
+    /// <summary>Adds the facts that matter only in some situations, such as an upgrade or a change of TLS. The API
+    /// server is asked for each fact only in a situation that needs it.</summary>
     private async Task<ObservedCluster> AddRarelyNeededFactsAsync(
         ClusterLayout layout,
         DesiredCluster desired,

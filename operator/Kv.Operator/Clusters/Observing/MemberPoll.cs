@@ -5,8 +5,8 @@ using Kv.Operator.Members;
 
 namespace Kv.Operator.Clusters.Observing;
 
-/// <summary>What the members of a cluster have answered in one pass. During an adoption, the endpoints and the reports
-/// include those of the etcd cluster's members.</summary>
+/// <summary>What the members of a cluster have answered in one reconcile pass. While the operator takes over a running
+/// etcd cluster, the endpoints and the reports include those of that cluster's members.</summary>
 internal sealed record MemberPoll(IReadOnlyList<MemberEndpoint> Endpoints, IReadOnlyList<MemberReport> Reports)
 {
     /// <summary>The error with which a member has denied the operator access; null if no member has.</summary>
@@ -19,8 +19,8 @@ internal sealed record MemberPoll(IReadOnlyList<MemberEndpoint> Endpoints, IRead
     /// <summary>The state of the etcd cluster that is being adopted; null if no adoption is in progress.</summary>
     public ObservedSource? Source { get; init; }
 
-    /// <summary>Whether the members require authentication, which a denial also proves; null if no member could say.
-    /// </summary>
+    /// <summary>Whether the members require authentication. A member that denies the operator access proves that they
+    /// do. This is null if no member could say.</summary>
     public bool? IsAuthEnabled => Denial is null ? Reports.Min(report => report.IsAuthEnabled) : true;
 
     /// <summary>Returns the member list according to the member with the highest Raft term among those that have served

@@ -10,7 +10,7 @@ using Kv.Operator.Members;
 
 namespace Kv.Operator.Clusters.Observing;
 
-/// <summary>Asks the members of a cluster for their state. An instance serves one pass.</summary>
+/// <summary>Asks the members of a cluster for their state. Each reconcile pass uses a new instance.</summary>
 internal sealed class MemberPoller(IKubernetesClient client, IMemberClient calls, TimeProvider clock)
 {
     private readonly ConcurrentDictionary<string, ConnectionFailure> _failures = new();
@@ -56,15 +56,15 @@ internal sealed class MemberPoller(IKubernetesClient client, IMemberClient calls
         return await calls.ListAlarmsAsync(endpoint, token);
     }
 
-    /// <summary>Asks the first member of a restored cluster, which runs beside the old members during a recovery.
-    /// </summary>
+    /// <summary>Asks for the status of a restored cluster's first member, which runs beside the old members during a
+    /// recovery.</summary>
     /// <returns>The member's status, which is null unless the member serves as the only member of a new cluster, and
     /// the error if the member has denied the operator access.</returns>
     public async Task<(ObservedMemberStatus? Status, string? Denial)> AskSuccessorAsync(
         ClusterLayout layout, MemberEndpoint successor, ulong oldClusterId, CancellationToken token)
     {
-        // An authentication token names an index of one cluster's log. The successor gets a login of its own, so that
-        // neither cluster is sent the other's token.
+        // An authentication token names an index of one cluster's log. The restored cluster's member gets a login of
+        // its own, so that neither the old nor the restored cluster is sent the other's token.
         if (successor.Login is { } shared)
         {
             (string user, string password) = shared.Credentials;

@@ -25,16 +25,17 @@ internal sealed class ObjectFinder(IClusterObjects objects, IKubernetesClient cl
         return new FoundObjects(pods, dataClaims, labelled);
     }
 
-    /// <summary>Whether to list all claims of the namespace, in search of copies from which a new cluster could start.
-    /// </summary>
+    /// <summary>Whether to list all claims of the namespace, in search of copies of another cluster's volumes from
+    /// which a new cluster could start. Such copies may lack this cluster's label.</summary>
     private bool MustLookForCopies(DesiredCluster desired, ClusterRecord record)
     {
         bool isNewCluster = record is { ClusterId: 0, Members: [], Recovery: null };
         if (!isNewCluster || desired.IsDeleting)
             return false;
 
-        // If spec.storage.resumeFrom asks for no old volumes, a pass that reads from the caches can skip the search.
-        // Such a pass plans to form the cluster, so a pass that reads from the API server follows and searches.
+        // If spec.storage.resumeFrom asks for no old volumes, a pass that reads from the caches can skip the search for
+        // copied claims. Such a pass plans to form the cluster, and before any action a second pass reads from the API
+        // server. That second pass does the search.
         return objects is LiveObjects || desired.TakesCopies || desired.ResumeFrom != 0;
     }
 

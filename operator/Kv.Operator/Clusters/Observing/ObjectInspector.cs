@@ -47,8 +47,8 @@ internal sealed class ObjectInspector(IKubernetesClient client, NodeZones zones,
         };
         observed = RestoredObjectReader.Add(observed, pod, layout);
 
-        // The flags that restrict a member's peers are not part of the template hash. A pod that lacks those flags gets
-        // a hash that matches no template, so that the rollout replaces the pod.
+        // The flags that restrict which certificates a member accepts from peers are not part of the template hash. A
+        // pod that lacks those flags gets a hash that matches no template, so that the rollout replaces the pod.
         bool isMemberPod = observed.Inspection is null;
         bool admitsAnyPeer = isMemberPod && PeerAdmission.IsRolledOut(layout) && PeerAdmission.IsMissingIn(layout, pod);
         return admitsAnyPeer ? observed with { Template = $"{observed.Template}-any-peer" } : observed;

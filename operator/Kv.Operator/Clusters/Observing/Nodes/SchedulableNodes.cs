@@ -14,7 +14,7 @@ internal sealed class SchedulableNodes(IKubernetesClient client, TimeProvider cl
     private volatile Listing? _last;
 
     /// <summary>Returns the nodes that would accept the pod; null if the nodes cannot be listed.</summary>
-    /// <param name="ageMax">The age from which the cached list of nodes is read again.</param>
+    /// <param name="ageMax">The cached list of nodes is read again if it is at least this old.</param>
     public async Task<IReadOnlyList<Place>?> ForAsync(
         V1PodSpec pod, TimeSpan ageMax, CancellationToken cancellationToken)
     {

@@ -20,7 +20,10 @@ internal static class BootstrapCorrection
         "--before-deletion-of=", "--timeline=", "--bucket-as-of=",
     ];
 
-    /// <param name="source">The source that the spec names; null if the spec's snapshot cannot be read.</param>
+    /// <summary>Returns the pod with an empty template hash if it is still trying to restore a backup that the spec no
+    /// longer names, so that the plan replaces the pod. Any other pod is returned unchanged.</summary>
+    /// <param name="source">The snapshot or log archive that the spec names; null if it cannot be read. A pod whose
+    /// init container fails is then replaced too.</param>
     public static ObservedPod Apply(
         ObservedPod observed, IEnumerable<V1Pod> pods, ClusterLayout layout, RestoreSource? source)
     {

@@ -84,8 +84,9 @@ public static class DesiredStateReader
         MoveAfter = SecondsOf(spec.Repair?.MoveAfterSeconds) ?? defaults.MoveAfter,
     };
 
-    /// <summary>Returns the notice by which a promoted standby has told this cluster that it is replaced; null if the
-    /// cluster's archiver has seen no such notice.</summary>
+    /// <summary>Returns the notice by which a standby at another site says that it has been promoted and replaces this
+    /// cluster. The pod that backs up this cluster's log finds the notice among the backups. Returns null if that pod
+    /// has seen no such notice, or if the cluster has no ID.</summary>
     private static SeenSourceNotice? SourceNoticeOf(KvClusterStatus status)
     {
         if (status is not { ClusterId: not null, Archive: { Replaced: true } archive })
@@ -93,8 +94,8 @@ public static class DesiredStateReader
         return new SeenSourceNotice(ObservedStateReader.TimeOf(archive.ReplacedAt), archive.UntilRevision ?? 0);
     }
 
-    /// <summary>Adds the cluster's role in a pair of sites: whether it is a standby, or a source that is sealed or has
-    /// been replaced by its standby.</summary>
+    /// <summary>Adds the cluster's role in a pair of sites: whether it is a standby that follows another cluster, has a
+    /// ban on writes (a seal) so that its own standby can take over, or has been replaced by that standby.</summary>
     private static DesiredCluster AddSite(DesiredCluster desired, ClusterLayout layout)
     {
         KvClusterStatus status = layout.Cluster.Status ?? new KvClusterStatus();
@@ -107,8 +108,8 @@ public static class DesiredStateReader
         bool namesItself = status.ClusterId is not null && status.ClusterId == layout.Spec.Standby?.SetAside;
         bool becomesStandby = namesItself && (notice is not null || desired.IsHibernated);
 
-        // A source notice stops the cluster only while the cluster is sealed, because a person who lifts the seal wants
-        // the cluster to serve again.
+        // The notice that a standby has taken over stops this cluster only while its writes are banned by a seal,
+        // because a person who lifts the seal wants the cluster to serve again.
         bool knowsSuccessor = notice is not null && status.Archive?.ReplacedBy is not null;
         bool isStoppedByNotice = knowsSuccessor && seal is not null;
         bool stopsItself = !desired.IsHibernated && (isStoppedByNotice || becomesStandby);
@@ -155,8 +156,8 @@ public static class DesiredStateReader
         };
     }
 
-    /// <summary>Whether the cluster's KvUsers have certificates from the operator's CA, while the spec asks to require
-    /// client certificates from another issuer.</summary>
+    /// <summary>Whether the spec would lock the cluster's KvUsers out: they have certificates from the operator's CA,
+    /// but the spec asks to require client certificates from another issuer.</summary>
     private static bool WouldLockOutUsers(ClusterLayout layout)
     {
         bool hasUsers = layout.Cluster.Status?.Auth?.Users > 0;

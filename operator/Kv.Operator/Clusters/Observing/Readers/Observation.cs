@@ -12,8 +12,8 @@ public sealed record Observation(
     IReadOnlyList<MemberEndpoint> Endpoints,
     ObservedCluster Observed)
 {
-    /// <summary>The snapshot or archive from which the first member is restored; null if the first member restores
-    /// nothing.</summary>
+    /// <summary>The snapshot or log archive from which the cluster's first member is restored; null if the first member
+    /// restores nothing, or if that backup cannot be read.</summary>
     public RestoreSource? Snapshot { get; init; }
 
     public IReadOnlyList<V1PersistentVolumeClaim> LogClaims { get; init; } = [];

@@ -54,7 +54,8 @@ public static class ObservedStateReader
         return AddOperatorNotes(AddSize(volume, claim), claim);
     }
 
-    /// <summary>Adds how far a pod has come from its start to its end.</summary>
+    /// <summary>Adds where a pod is in its lifecycle: whether it has started, is ready, has restarted, is terminating
+    /// or has ended.</summary>
     private static ObservedPod AddLifecycle(ObservedPod observed, V1Pod pod)
     {
         V1ContainerStatus? container = PodProblems.MemberContainerOf(pod);

@@ -23,8 +23,8 @@ public sealed class OperatorLogin
     /// or incomplete.</summary>
     public MemberLogin? Login { get; private set; }
 
-    /// <summary>Reads the login from its Secret if the spec names another Secret than before, or if the last read is
-    /// old.</summary>
+    /// <summary>Reads the operator's user name and password from their Secret, if the spec names another Secret than
+    /// before, or if it is time to check the Secret for changes.</summary>
     public async Task RefreshAsync(
         IKubernetesClient client, ClusterLayout layout, DateTimeOffset now, CancellationToken cancellationToken)
     {
@@ -66,6 +66,8 @@ public sealed class OperatorLogin
 
     /// <summary>Notes that the cluster has denied the operator access, so that the next pass reads the Secret again.
     /// Returns the message for the status, with advice.</summary>
+    /// <param name="trust">The TLS credentials with which the operator connected; null if it has none. The advice may
+    /// name the user in their client certificate.</param>
     public string OnDenied(ClusterLayout layout, TlsCredentials? trust, string error)
     {
         _readAt = default;
@@ -82,6 +84,10 @@ public sealed class OperatorLogin
             : Advice(layout, trust: null);
     }
 
+    /// <summary>Returns the sentence for the status that tells a user how to give the operator access to a cluster that
+    /// has denied it.</summary>
+    /// <param name="trust">The TLS credentials with which the operator connects. Without a password, the common name of
+    /// their client certificate is the operator's user. If this is null, the advice names no certificate.</param>
     private string Advice(ClusterLayout layout, TlsCredentials? trust)
     {
         if (Login is { User: var generated } && _secret!.IsGenerated)

@@ -8,9 +8,9 @@ using Kv.Operator.Resources.MemberPods;
 
 namespace Kv.Operator.Clusters.Observing.Readers;
 
-/// <summary>Reads and writes the list of pod templates. A template is the hash of a member's desired pod, with the
-/// settings from which that pod is built. The list lets a member return to the settings with which it has last served.
-/// </summary>
+/// <summary>Reads and writes the list of pod templates in a KvCluster's status. A template is the hash of a member's
+/// desired pod, with the settings from which that pod is built. After a failed rollout, the list lets a member return
+/// to the settings with which it last worked.</summary>
 internal static class PodTemplates
 {
     private static readonly string[] AccessFlags = ["auth-token=", "-crl-", "-allowed-", "cipher-suites", "--tls-"];
@@ -44,7 +44,7 @@ internal static class PodTemplates
                 continue;
 
             // The status lacks this pod's template. If known settings build the same pod, the pod gets those settings.
-            // Otherwise variant settings are read from the pod itself, and count as the oldest.
+            // Otherwise the settings are reconstructed from the pod itself, and count as the oldest template.
             V1Pod pod = pods.First(each => each.Uid() == found.Uid);
             int source = all.FindIndex(each => each.BuildsAs == pod.GetAnnotation(Names.TemplateHash));
             if (source >= 0)
@@ -67,8 +67,8 @@ internal static class PodTemplates
         }
     }
 
-    /// <summary>Returns the templates to store in the status: the desired template, and each template that a member
-    /// runs or has last served with.</summary>
+    /// <summary>Returns the pod templates to store in the status: the desired template, and each template that a member
+    /// runs or last worked with.</summary>
     public static KvPodTemplate[] Write(PlanContext context) =>
     [
         .. context.Observed.Templates
@@ -106,8 +106,8 @@ internal static class PodTemplates
     private static bool AffectsPlacement(string changedField) =>
         PlacementFields.Any(field => changedField.StartsWith(field, StringComparison.Ordinal));
 
-    /// <summary>Whether the cluster's data has a later etcd version than the image implements. The result is false if
-    /// either version is unknown.</summary>
+    /// <summary>Whether the image is too old to read the members' databases, because their storage version is later
+    /// than the etcd version that the image implements. The result is false if either version is unknown.</summary>
     private static bool IsTooOldForData(string image, string? dataVersion)
     {
         if (Releases.EtcdVersionOf(VersionSteps.OfImage(image)) is not { } ofImage)

@@ -11,8 +11,8 @@ internal static class RestoreReader
 {
     public static bool IsOver(V1KvRestore restore) => restore.Status.Phase >= RestorePhase.Done;
 
-    /// <summary>Whether a KvRestore promotes a standby and has passed the point up to which the promotion can be called
-    /// off.</summary>
+    /// <summary>Whether a KvRestore promotes a standby cluster to serve clients, and has passed the point up to which a
+    /// user can call that promotion off.</summary>
     public static bool IsCommitted(V1KvRestore restore) => restore.Status.ObservedUid == restore.Uid() &&
         restore is { Spec.From.Standby: not null, Status.Phase: RestorePhase.Switching };
 
@@ -38,8 +38,8 @@ internal static class RestoreReader
         if (present.Text == original.Text)
             return true;
 
-        // A change of the annotation to a value that was already handled withdraws nothing, because such a value comes
-        // from an old manifest.
+        // If the annotation has changed back to a value that the operator has already acted on, the restore stays
+        // requested, because such a value comes from an old manifest.
         bool isCurrentRestore = layout.Cluster.Status.RecoverRequest?.RestoreUid == restore.Uid();
         return isCurrentRestore && WasHandled(present, layout);
     }
@@ -68,9 +68,9 @@ internal static class RestoreReader
     public static bool NeedsQuorumLoss(V1KvRestore restore) =>
         restore.Spec.From.Survivor is not null || RequestOf(restore)?.From.Snapshot is not null;
 
-    /// <summary>Returns the restores that the planner may begin. The confirmation of a restore counts only once
+    /// <summary>Returns the restores that the planner may begin. The user's confirmation of a restore counts only once
     /// status.observedGeneration shows that the restore's controller has seen it and has passed its final checks. The
-    /// promotion of a standby counts only once it is committed.</summary>
+    /// promotion of a standby cluster counts only once it can no longer be called off.</summary>
     public static ObservedRestore[] Confirmed(IReadOnlyList<V1KvRestore> restores, ClusterLayout layout)
     {
         IEnumerable<V1KvRestore> confirmed = restores
@@ -80,8 +80,8 @@ internal static class RestoreReader
         return [.. withoutPromotions.Concat(restores.Where(IsCommitted)).Select(Read)];
     }
 
-    /// <summary>Converts a KvRestore to the planner's model. The KvRestore must already have a plan, so that its
-    /// status.basis is set.</summary>
+    /// <summary>Converts a KvRestore to the planner's model. The KvRestore must already have status.basis, which
+    /// describes the cluster at the time when the restore's plan was offered to the user.</summary>
     public static ObservedRestore Read(V1KvRestore restore)
     {
         KvRestoreBasis basis = restore.Status.Basis!;

@@ -34,12 +34,13 @@ internal static class RestoredObjectReader
         long revision = long.TryParse(claim.GetAnnotation(Names.CopiedRevision), out long copied) ? copied : 0;
         read = read with { CopyOf = copyOf, CopiedRevision = revision };
 
-        // An earlier KvCluster chose this claim as the copy to start from, but was deleted before it had formed.
+        // An earlier KvCluster chose to start from this claim, which holds a copy of another cluster's data, but was
+        // deleted before it had formed.
         if (read.IsLeftOver && copyOf != 0)
             return AsCopy(read) with { MarkedFor = copyOf };
 
-        // The annotation "home" says in which claim and volume the data was written. If the claim is now another one,
-        // its data is a copy.
+        // The annotation "home" names the claim and the volume in which the data was written. If it names other storage
+        // than this claim's, the data was copied here.
         var here = ClaimHome.Of(layout, claim);
         var home = ClaimHome.Read(claim);
         bool isFromVelero = claim.GetLabel(Names.VeleroRestore) is not null;
@@ -63,8 +64,8 @@ internal static class RestoredObjectReader
         if (isAtHome)
             return read;
 
-        // The claim holds a copy of the data. If the cluster has formed, the claim still counts as its member's volume,
-        // so that the plan replaces that member.
+        // The claim's data was copied from another volume. If the cluster has formed, the claim still counts as its
+        // member's volume, so that the plan replaces that member.
         bool staysOurs = read.IsOurs && (read.IsRetained || layout.Cluster.Status?.ClusterId is not null);
         return staysOurs ? read with { Origin = VolumeOrigin.Copy } : AsCopy(read);
     }
@@ -73,8 +74,9 @@ internal static class RestoredObjectReader
     /// not succeeded yet.</summary>
     public static bool IsFilling(V1Pod pod) => (pod.Spec.InitContainers ?? []).Any(step => IsRestoring(pod, step.Name));
 
-    /// <summary>Returns when the init container that detaches copied data from its original cluster has succeeded. The
-    /// result is the largest possible time while that container makes its first attempt, and otherwise null.</summary>
+    /// <summary>Returns when the init container that converts another cluster's copied data for a new cluster has
+    /// succeeded. The result is the largest possible time while that container makes its first attempt, and otherwise
+    /// null.</summary>
     private static DateTimeOffset? DetachedAt(V1Pod pod) =>
         pod.Status.InitContainerStatuses?.FirstOrDefault(each => each.Name == VolumePreparation.DetachContainer) switch
         {
@@ -90,9 +92,9 @@ internal static class RestoredObjectReader
         pod.Status.InitContainerStatuses?.FirstOrDefault(status => status.Name == step)
             is not { State.Terminated.ExitCode: 0 };
 
-    /// <summary>Whether the data of a claim that lacks the home annotation was written in this place. That can be
-    /// proven only if the claim still names the UID of its KvCluster, because a cluster's ID is derived from that UID.
-    /// </summary>
+    /// <summary>Whether a claim's data was written by a cluster of this name and namespace, for a claim that lacks the
+    /// annotation which says where its data was written. That can be proven only if the claim still names the UID of
+    /// its KvCluster, because a cluster's ID is derived from that UID.</summary>
     private static bool WasFormedHere(ObservedVolume read, V1PersistentVolumeClaim claim, ClusterLayout layout) =>
         ClusterIds.WasFormedBy(read.MarkedFor, layout, claim.GetAnnotation(Names.ClusterUid));
 }

@@ -11,7 +11,8 @@ using Kv.Operator.Resources.Pods;
 
 namespace Kv.Operator.Clusters.Observing.Readers;
 
-/// <summary>Locates the snapshot or the archive for a restore, and checks that it can be read.</summary>
+/// <summary>Locates the snapshot or the archive (the continuous backup of a cluster's log) for a restore, and checks
+/// that the claim and the Secrets for reading it exist.</summary>
 public sealed class SnapshotFinder(IKubernetesClient client)
 {
     /// <summary>Finds the snapshot or archive from which a cluster that has not formed yet restores its data.
@@ -41,15 +42,16 @@ public sealed class SnapshotFinder(IKubernetesClient client)
                 return (source with { NewRevision = at }, null);
         }
 
-        // With the default bump, the restored cluster starts at a revision that is derived from the clock, so that the
-        // revision is higher than any that the clients have seen. A bumpRevision that the user has set is used exactly.
+        // Unless the user has changed bumpRevision, the restored cluster starts at a revision that is derived from the
+        // time, so that the revision is higher than any that the clients have seen. A bumpRevision that the user has
+        // set is used exactly.
         return source.BumpRevision == SnapshotSource.DefaultBump
             ? (source with { NewRevision = RevisionFloor.At(now) + source.RevisionLead }, null)
             : (source, problem);
     }
 
-    /// <summary>Returns the source that restores the cluster's own archive up to the given moment, or the problem that
-    /// prevents such a restore.</summary>
+    /// <summary>Returns where and how to read the cluster's own archive (the continuous backup of its log) up to the
+    /// given moment, or the problem that prevents such a restore.</summary>
     public async Task<(RestoreSource? Source, string? Problem)> FindInArchiveAsync(
         ClusterLayout layout, ArchiveOrigin moment, CancellationToken cancellationToken)
     {
@@ -82,8 +84,10 @@ public sealed class SnapshotFinder(IKubernetesClient client)
             : (null, $"The KvSnapshot {name} has an invalid location, {snapshot.Status.Location}.");
     }
 
-    /// <summary>Returns the moment of the archive to which a recovery that an earlier operator has begun must restore.
-    /// Such a recovery uses the timeline that its dry run has chosen.</summary>
+    /// <summary>Returns the point in the log archive to which a recovery must restore, if an earlier release of the
+    /// operator began that recovery. Such a recovery uses the timeline (one unbroken log in the archive) that its dry
+    /// run has chosen.</summary>
+    /// <param name="request">The value of the recover annotation that requested the recovery.</param>
     private static ArchiveOrigin TriedMomentOf(ClusterLayout layout, string request)
     {
         ArchiveOrigin moment = RecoveryRequest.Read(request)?.From.Archive ?? new ArchiveOrigin();
@@ -173,8 +177,10 @@ public sealed class SnapshotFinder(IKubernetesClient client)
         };
     }
 
-    /// <summary>Builds the source from a KvSnapshot's status.location, which is a URL for a bucket and a path for a
-    /// volume. Returns null if that location is not in the snapshot's destination.</summary>
+    /// <summary>Returns where and how to read a KvSnapshot's file, from its status.location, which is a URL for a
+    /// bucket and a path for a volume. Returns null if that location is not in the bucket or volume that the
+    /// KvSnapshot's spec names.</summary>
+    /// <param name="bump">The amount by which the restore raises the snapshot's revision.</param>
     private static RestoreSource? SourceOf(V1KvSnapshot snapshot, long bump)
     {
         string location = snapshot.Status.Location!;

@@ -12,11 +12,12 @@ public sealed class StartDelays
 {
     private const int TextMax = 500;
 
-    /// <summary>The time after which a pod that has not started is looked into, because a normal start takes less time.
-    /// This is also the interval between two queries for the pod's events.</summary>
+    /// <summary>How long a pod may take to start before the operator reads its events to find out why it has not. A
+    /// normal start takes less time. This is also the interval between two queries for the pod's events.</summary>
     private static readonly TimeSpan Usual = TimeSpan.FromSeconds(10);
 
-    /// <summary>After this time, a pod counts as stuck even if the kubelet has reported no warning.</summary>
+    /// <summary>A pod that has not started after this time counts as stuck, even if the kubelet has reported no
+    /// warning.</summary>
     private static readonly TimeSpan Stuck = TimeSpan.FromMinutes(2);
 
     private readonly List<(string Pod, string? Text, DateTimeOffset At)> _warnings = [];
@@ -39,8 +40,8 @@ public sealed class StartDelays
             _warnings.Add((observed.Uid, await LastWarningAsync(pod, client, cancellationToken), now));
         string? warning = _warnings.Find(each => each.Pod == observed.Uid).Text;
 
-        // An init container that runs is no problem, because a restore may take hours. Any warning is then from before
-        // that container started, and is left out.
+        // An init container that is still running is no problem, because restoring a backup may take hours. Any warning
+        // event is from before that container started, and is left out.
         V1ContainerStatus? step = pod.Status.InitContainerStatuses?.FirstOrDefault(each => HoldsUpStart(pod, each));
         if (step is { State.Running: not null } && !PodProblems.IsNativeSidecar(pod, step))
             return observed with { ProblemText = $"its init container {step.Name} has not finished" };

@@ -16,8 +16,8 @@ internal sealed class CatchUpWatch
     /// snapshot. Fewer failures can be explained by changes of the leader.</summary>
     private const int FailuresMax = 3;
 
-    /// <summary>The time for which snapshot transfers count as progress if the member's release does not report how
-    /// many bytes it has received.</summary>
+    /// <summary>How long receiving the leader's snapshot counts as progress, if the member's release does not report
+    /// how many bytes it has received.</summary>
     private static readonly TimeSpan UncountedMax = TimeSpan.FromHours(1);
 
     private CatchUpMetrics? _last;
@@ -84,9 +84,12 @@ internal sealed class CatchUpWatch
             _failures++;
     }
 
-    /// <summary>Counts the snapshot transfers that have ended. The leader retries a transfer at once, so a brief
-    /// problem can use up all attempts. The count therefore starts over when a transfer gets twice as far as any
-    /// earlier transfer, which can happen only a few times.</summary>
+    /// <summary>Counts the transfers of the leader's snapshot that have ended. After too many of them, the member
+    /// counts as stuck. The leader retries a transfer at once, so a brief problem can use up all attempts. The count
+    /// therefore starts over when a transfer gets twice as far as any earlier transfer, which can happen only a few
+    /// times.</summary>
+    /// <param name="ended">The number of transfers that have succeeded or failed since the last call.</param>
+    /// <param name="bytes">The snapshot bytes that the member has received since the last call.</param>
     private void CountAttempts(long ended, long bytes)
     {
         _attempts += ended;

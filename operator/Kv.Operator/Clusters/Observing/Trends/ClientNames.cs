@@ -4,7 +4,8 @@ using Kv.Operator.Clusters.Model;
 
 namespace Kv.Operator.Clusters.Observing.Trends;
 
-/// <summary>Merges the members' lists of recent clients, and finds the pods behind their addresses.</summary>
+/// <summary>Merges the members' lists of recent clients, and finds the pods behind their addresses, so that the status
+/// can name the clients that a change of TLS waits for.</summary>
 public sealed class ClientNames
 {
     private const int PerKindMax = 16;

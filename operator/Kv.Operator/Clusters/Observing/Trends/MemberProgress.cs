@@ -10,18 +10,18 @@ namespace Kv.Operator.Clusters.Observing.Trends;
 /// progress.</summary>
 public sealed class MemberProgress
 {
-    /// <summary>The age from which a pod that is not ready is asked for its progress. A normal start takes less time.
-    /// </summary>
+    /// <summary>A pod that is still not ready at this age is asked for its progress in starting or catching up. A
+    /// normal start takes less time.</summary>
     private static readonly TimeSpan Usual = TimeSpan.FromSeconds(10);
 
-    /// <summary>The time for which a member counts as advancing after its last sign of progress. The time spans many
-    /// passes, because a busy member misses some queries.</summary>
+    /// <summary>How long a member that starts or catches up still counts as making progress after its last sign of
+    /// progress. The time spans many passes, because a busy member misses some queries.</summary>
     private static readonly TimeSpan IdleMax = TimeSpan.FromMinutes(2);
 
     private readonly Dictionary<string, Watch> _watches = []; // The key is the UID of a member's pod.
 
-    /// <summary>Asks the slow members for their progress, and returns all pods with what is known about that progress.
-    /// </summary>
+    /// <summary>Asks the members that are slow to become ready how far they are with starting or catching up, and
+    /// returns all pods with what is known about that progress.</summary>
     /// <param name="observed">The observed state, whose pods must still have the kubelet's total restart counts and not
     /// the counts of recent crashes.</param>
     public async Task<ObservedPod[]> AddAsync(
@@ -52,8 +52,9 @@ public sealed class MemberProgress
         pod is { AwaitsStart: false, IsTerminating: false, IsFinished: false }
             and { Problem: PodProblem.None, NodeDownSince: null, Inspection: null };
 
-    /// <summary>Returns what is remembered about a pod's progress. That memory starts over when the member serves or
-    /// its volume has grown, because earlier failures then say nothing about the member any more.</summary>
+    /// <summary>Returns what is remembered about a pod's progress in starting and catching up. That memory starts over
+    /// when the member is ready and answers reads, or when its volume has grown, because earlier failures say nothing
+    /// about the member after either event.</summary>
     private Watch WatchOf(ObservedPod pod, ObservedCluster observed)
     {
         long capacity = observed.Volumes.FirstOrDefault(volume => volume.Member == pod.Member)?.CapacityBytes ?? 0;
