@@ -22,8 +22,8 @@ public static class AccessConditions
     /// reported.</summary>
     private static readonly TimeSpan StartTime = TimeSpan.FromSeconds(10);
 
-    /// <summary>Updates both conditions in a new status. If the step changes nothing, the failed connections are also
-    /// appended to the status message.</summary>
+    /// <summary>Updates the conditions MemberUnreachable and AuthorityLost in a new status. If the planned action only
+    /// waits or reports, the failed connections to members are also appended to the status message.</summary>
     public static void Write(ClusterLayout layout, Observation observation, Step step, KvClusterStatus status)
     {
         var own = new List<V1Condition>();
@@ -48,8 +48,9 @@ public static class AccessConditions
             layout.Cluster.Generation() ?? 0));
     }
 
-    /// <summary>Publishes an event for each of the two conditions that is new or has a new reason. Every crash of a
-    /// member causes failed connections, so a failed connection is only logged unless it is a TLS error.</summary>
+    /// <summary>Publishes an event if the condition MemberUnreachable or AuthorityLost is new or has a new reason.
+    /// Every crash of a member causes failed connections, so a failed connection is only logged, without an event,
+    /// unless it is a TLS error.</summary>
     public static void Publish(KvClusterStatus? before, V1KvCluster written, IClusterEvents events)
     {
         foreach (string type in (string[])[MemberUnreachable, AuthorityLost])
@@ -78,8 +79,9 @@ public static class AccessConditions
         return !isLoading && now - running.StartedAt > StartTime;
     }
 
-    /// <summary>Describes the failed connections to members that should respond; null if there are none. A TLS error
-    /// comes first, and so becomes the reason.</summary>
+    /// <summary>Describes the operator's failed connections to members that should respond, for the condition
+    /// MemberUnreachable; null if there are none. A TLS error comes first, and so becomes the condition's
+    /// reason.</summary>
     private static Assessment? AssessConnections(Observation observation)
     {
         (string Member, ConnectionFailure Cause)[] failures =
@@ -98,8 +100,8 @@ public static class AccessConditions
         return Assessment.True(failures[0].Cause.Reason, string.Join(' ', sentences));
     }
 
-    /// <summary>Describes the recent loss of the cluster's CA; null if there was none. If this pass could not read the
-    /// CA, the stored condition is repeated.</summary>
+    /// <summary>Describes the recent loss of the Secret with the cluster's CA; null if there was none. If this pass
+    /// could not read the CA, the result repeats the condition AuthorityLost from the status.</summary>
     private static Assessment? AssessAuthority(ClusterLayout layout, Observation observation)
     {
         bool hasReadAuthority = observation.AuthorityLoss is not null || observation.AuthorityRotation is not null;

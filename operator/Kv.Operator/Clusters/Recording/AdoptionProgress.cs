@@ -4,8 +4,9 @@ using Kv.Operator.Clusters.Planning.Context;
 
 namespace Kv.Operator.Clusters.Recording;
 
-/// <summary>Notices when the adoption of an etcd cluster stops advancing. Only a member that has finished joining or
-/// leaving counts as progress, so an action that is retried again and again is noticed too.</summary>
+/// <summary>Notices when an adoption, which replaces the members of a running etcd cluster with the operator's, stops
+/// advancing. Only a member that has finished joining or leaving counts as progress, so an action that is retried again
+/// and again is noticed too.</summary>
 public sealed class AdoptionProgress
 {
     private static readonly TimeSpan ReportAfter = TimeSpan.FromMinutes(1);
@@ -13,7 +14,8 @@ public sealed class AdoptionProgress
     private (int Ours, int Theirs) _members;
     private DateTimeOffset? _since;
 
-    /// <summary>The error of the last action if a member has refused that action; otherwise null.</summary>
+    /// <summary>The error with which a member has refused the operator's last request, such as adding a learner; null
+    /// if that request was not refused. The message about a delayed adoption quotes it.</summary>
     public string? Refusal { get; set; }
 
     /// <summary>Notes the progress of the adoption in this pass. Returns a message that explains the delay if the

@@ -19,8 +19,8 @@ internal static class ClusterProblems
         nameof(BlockReason.Replaced), nameof(BlockReason.StoreFull), nameof(BlockReason.Sealed),
     ];
 
-    /// <summary>Returns all problems. A problem that blocks the step comes first, because the first problem becomes the
-    /// reason of the condition Degraded, and scripts wait for that reason.</summary>
+    /// <summary>Returns all problems of the cluster. A problem that blocks the planned action comes first, because the
+    /// first problem becomes the reason of the condition Degraded, and users' scripts wait for that reason.</summary>
     public static Assessment[] Of(PlanContext context, Step step)
     {
         IEnumerable<Assessment> all = From(step.Action, step.OtherProblem)
@@ -87,8 +87,8 @@ internal static class ClusterProblems
     private static bool IsSilent(MemberContext member) =>
         !member.IsHealthy && member.Pod is not { Problem: not PodProblem.None };
 
-    /// <summary>Returns the problems that later rules of the plan would report if an earlier rule had not chosen the
-    /// action.</summary>
+    /// <summary>Returns the problems, such as a failed rollout or a full database, that the planner may not have
+    /// reached because it stops at the first rule that chooses an action.</summary>
     private static IEnumerable<Assessment> OfLaterRules(PlanContext context)
     {
         bool isMeantToServe = context is { HasFormed: true, Desired: { IsDeleting: false, Problem: null } } &&

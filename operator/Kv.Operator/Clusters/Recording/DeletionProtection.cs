@@ -17,7 +17,9 @@ public sealed class DeletionProtection
 
     private (bool IsEnforced, DateTimeOffset At)? _known;
 
-    /// <summary>Whether the API server would refuse to delete the cluster. A recent answer is reused.</summary>
+    /// <summary>Whether spec.deletionProtection works, which means that the API server would refuse to delete the
+    /// KvCluster. That needs the admission policy from the operator's Helm chart, which may not be installed. The
+    /// result of a recent check is reused.</summary>
     /// <returns>Null if the cluster's spec asks for no protection.</returns>
     public async Task<bool?> CheckAsync(
         IKubernetesClient client, V1KvCluster cluster, DateTimeOffset now, CancellationToken cancellationToken)

@@ -42,7 +42,7 @@ public static class Exposure
         bool checksCertificates = RequiresClientCertificates(layout, pods);
 
         // While no member answers, the operator cannot tell whether authentication is on. An outage must not cause a
-        // warning, so the last assessment stays in that case.
+        // warning, so the condition Open keeps its last value in that case.
         bool isUnknown = !checksCertificates && observation.IsAuthEnabled is null;
         if (isUnknown && LastAssessmentOfThisSpec(layout.Cluster) is { } last)
             return last;
@@ -58,8 +58,8 @@ public static class Exposure
         return checksClients ? CredentialsRequired : NetworkPolicyOnly;
     }
 
-    /// <summary>Publishes a warning if the status that was just written is the first to say that the cluster is open.
-    /// </summary>
+    /// <summary>Publishes a warning if the status that was just written is the first to say that callers can reach the
+    /// cluster's data without the right credentials (the condition Open).</summary>
     internal static void Publish(KvClusterStatus? before, V1KvCluster written, IClusterEvents events)
     {
         bool wasOpen = StoredConditions.Find(before, ConditionType)?.Status == "True";

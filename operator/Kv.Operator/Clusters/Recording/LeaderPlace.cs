@@ -10,7 +10,8 @@ public static class LeaderPlace
 {
     public const string ConditionType = ConditionTypes.LeaderPreferred;
 
-    /// <returns>Null if the spec names no preferred zones, or if none of the operator's members leads.</returns>
+    /// <returns>The value of the condition LeaderPreferred; null if the spec names no preferred zones, or if none of
+    /// the operator's members leads.</returns>
     public static Assessment? Of(PlanContext context, IList<string>? zones)
     {
         if (zones is not { Count: > 0 } || context.Members.FirstOrDefault(each => each.IsLeader) is not { } leader)
@@ -29,7 +30,8 @@ public static class LeaderPlace
         if (!preferred.Any(each => each.IsHealthy))
             return Not("PreferredMemberDown", "no member in a preferred zone is healthy");
 
-        // A member whose release knows no preferences answers without saying whether it is preferred.
+        // A member whose release does not support spec.preferredLeaderZones answers without saying whether it is
+        // preferred.
         bool isLeaderTooOld = leader.Answer is { IsPreferred: null };
         bool areCandidatesTooOld = preferred.All(each => each.Answer?.IsPreferred is null);
         return isLeaderTooOld || areCandidatesTooOld

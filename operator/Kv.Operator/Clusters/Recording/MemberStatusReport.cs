@@ -10,8 +10,9 @@ namespace Kv.Operator.Clusters.Recording;
 /// <summary>Writes what a pass has seen of each member into status.members, and counts the members.</summary>
 internal static class MemberStatusReport
 {
-    /// <summary>A member checks a small database every few minutes. The status shows a new check only after this time,
-    /// so that the checks do not cause constant writes of the status.</summary>
+    /// <summary>A member with a small database checks it for damage every few minutes. The status shows the time of a
+    /// new check only if it is this much later than the time shown, so that the checks do not cause constant writes of
+    /// the status.</summary>
     private static readonly TimeSpan CheckTimePrecision = TimeSpan.FromHours(1);
 
     /// <param name="status">A status that already has an entry for each member of the record.</param>
@@ -76,8 +77,8 @@ internal static class MemberStatusReport
         _ => "None",
     };
 
-    /// <summary>Returns the number of entries by which a member is behind, rounded up to a power of two so that the
-    /// number rarely changes. Returns null if the member keeps up or has not answered.</summary>
+    /// <summary>Returns the number of Raft log entries by which a member is behind, rounded up to a power of two so
+    /// that the status rarely changes. Returns null if the member keeps up or has not answered.</summary>
     private static long? RoughLagOf(MemberContext member, PlanContext context)
     {
         long lag = member.Answer is null ? 0 : (long)context.LagOf(member.Answer);

@@ -5,10 +5,12 @@ using Kv.Operator.Clusters.Planning;
 
 namespace Kv.Operator.Clusters.Recording;
 
-/// <summary>A pass that has chosen its step. Recording and acting start from this state.</summary>
+/// <summary>A reconcile pass that has chosen its action. Saving the status and carrying out the action start from this
+/// state.</summary>
 /// <param name="Layout">The KvCluster as it was last read or written. The next write of the status uses its resource
 /// version.</param>
-/// <param name="Record">The record to save in the status. It includes the intent of the step's action.</param>
+/// <param name="Record">The operator's decisions to save in the status. They include the decision to take the chosen
+/// action.</param>
 internal sealed record PlannedPass(ClusterLayout Layout, Observation Observation, Step Step, ClusterRecord Record)
 {
     /// <summary>Whether the API server has refused the last attempt at the step's action.</summary>

@@ -24,7 +24,7 @@ internal static class RolloutProgress
         return Assessment.False("Outdated", HoldOf(context) is { } hold ? $"{text} The rollout waits {hold}." : text);
     }
 
-    /// <summary>Whether a member is in the middle of its update: it has last served with other settings, and does not
+    /// <summary>Whether a member is in the middle of a rolling update: it last worked with other settings, and does not
     /// have a healthy pod with the new settings yet. A member of a hibernated cluster does not count.</summary>
     private static bool IsOnItsWay(PlanContext context, MemberContext member)
     {

@@ -10,8 +10,9 @@ namespace Kv.Operator.Clusters.Recording;
 /// </summary>
 internal sealed class StatusRecorder(IKubernetesClient client, IClusterEvents events, OperatorDefaults defaults)
 {
-    /// <summary>Saves the status with the intent of the planned action. If another writer has changed the KvCluster
-    /// since it was read, this method throws, and so the action does not run.</summary>
+    /// <summary>Saves the status with the decision to take the planned action, before that action runs. If another
+    /// writer has changed the KvCluster since it was read, this method throws, and so the action does not
+    /// run.</summary>
     public async Task<PlannedPass> RecordIntentAsync(PlannedPass pass, RecordingMemory memory, CancellationToken token)
     {
         bool? isProtected =

@@ -75,9 +75,10 @@ public static class StatusReport
         status.Tls = TlsReport.Make(layout, context, observation.Pods);
     }
 
-    /// <summary>Clears the facts that described a cluster as the source of a standby, when that cluster becomes a
-    /// standby itself. The same write of the status drops the cluster's members. So neither the old source seal nor the
-    /// old source notice can stop the cluster that a later promotion forms.</summary>
+    /// <summary>Clears the status fields that described a cluster as the one that a standby follows, when that cluster
+    /// becomes a standby itself. The same write of the status drops the cluster's members. So neither the old ban on
+    /// writes (the seal) nor the old notice that a standby has taken over can stop the cluster that forms when this
+    /// standby is promoted.</summary>
     private static void ForgetSource(KvClusterStatus status)
     {
         status.Standby = new KvStandbyStatus();
@@ -121,7 +122,8 @@ public static class StatusReport
         ];
     }
 
-    /// <summary>Describes the data claim of a fenced volume, and its log claim if it has one.</summary>
+    /// <summary>Describes the claims of a member volume that a recovery has taken out of use: its data claim, and the
+    /// claim for its write-ahead log if it has one.</summary>
     private static IEnumerable<KvOldVolume> ClaimsOf(ObservedVolume volume, Observation observation)
     {
         string[] names = [ClusterLayout.VolumeNameOf(volume.Member), ClusterLayout.LogVolumeNameOf(volume.Member)];

@@ -13,6 +13,7 @@ internal static class StorageProblems
     /// <summary>Computes the condition StorageReady. A memory request that is too low changes the condition's reason
     /// and message, but leaves the condition true. Many clusters have outgrown the default request and serve well, and
     /// a false condition would fail the scripts that wait for it.</summary>
+    /// <param name="lines">The members' entries in the status, which have the sizes of their databases.</param>
     public static Assessment Assess(PlanContext context, IList<KvMemberStatus> lines)
     {
         Assessment[] failures = [.. FindFailures(context, lines)];
@@ -54,6 +55,7 @@ internal static class StorageProblems
 
     /// <summary>Returns a problem if a member's memory request is too low for the data. The data is held in the page
     /// cache, which the kubelet counts as used memory, so the kubelet may evict such a member.</summary>
+    /// <param name="lines">The members' entries in the status, which have the sizes of their databases.</param>
     private static IEnumerable<Assessment> FindLowRequest(PlanContext context, IList<KvMemberStatus> lines)
     {
         long data = lines.Max(line => line.DbSizeInUse) ?? 0;
@@ -68,9 +70,9 @@ internal static class StorageProblems
             "1.25 times the data.");
     }
 
-    /// <summary>Returns the memory request with which the size of the data is compared. Kubernetes uses a pod's limit
-    /// as its request if the pod has no request. A pod that has neither is compared with the operator's default
-    /// request, so that a cluster with little data gets no warning.</summary>
+    /// <summary>Returns the memory request with which the size of the database is compared, to warn of a request that
+    /// is too low. Kubernetes uses a pod's limit as its request if the pod has no request. A pod that has neither is
+    /// compared with the operator's default request, so that a cluster with little data gets no warning.</summary>
     private static long RequestToCompare(ObservedPod pod) => pod switch
     {
         { MemoryRequestBytes: > 0 } => pod.MemoryRequestBytes,

@@ -38,6 +38,7 @@ internal static class VersionReport
 
     /// <summary>Describes an upgrade to or from a kv-node release by its image tags, because two releases can report
     /// the same etcd version. Returns null if no such upgrade is in progress.</summary>
+    /// <param name="settledImage">The last image that all members have run.</param>
     private static KvUpgradeStatus? ReleaseUpgradeOf(ClusterLayout layout, string? settledImage)
     {
         if (layout.Images.Upgrade is not { } upgrade || upgrade.From != settledImage)
@@ -49,8 +50,9 @@ internal static class VersionReport
             : null;
     }
 
-    /// <summary>Describes an upgrade by the etcd versions that the members report; null if no upgrade is in progress.
-    /// </summary>
+    /// <summary>Describes an upgrade by the etcd versions that the members report. Returns null if no upgrade is in
+    /// progress, and also if the members are moving to an image whose tag is not an etcd version.</summary>
+    /// <param name="oldest">The lowest etcd version that any member has reported.</param>
     private static KvUpgradeStatus? VersionUpgradeOf(ClusterLayout layout, PlanContext context, string? oldest)
     {
         if (layout.Images.AwaitsSnapshot)
