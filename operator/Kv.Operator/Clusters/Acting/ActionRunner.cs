@@ -69,8 +69,8 @@ internal sealed class ActionRunner(
         state.Adoption.Refusal = null;
         ReconcileSpan.AddEvent(EventReasons.Of(action), EventText.Of(action));
 
-        // The status is saved if the action's success changes the record. It is also saved after the retry of a refused
-        // action, because the intent of such a retry is not saved beforehand.
+        // The status is saved if the action's success changes the record. It is also saved after the retry of an action
+        // that the API server had refused, because the status is not saved before such a retry.
         ClusterRecord result = action.RecordResult(pass.Record, pass.Observation.Observed.Now);
         if (pass.RetriesRefusedAction || !ReferenceEquals(result, pass.Record))
             await recorder.SaveAsync(pass with { Record = result }, token);

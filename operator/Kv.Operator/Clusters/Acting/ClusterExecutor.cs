@@ -84,7 +84,9 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
             ChangeVolumeAsync(layout, member, uid, change, cancellationToken);
     }
 
-    /// <summary>Whether the API server would accept a member's pod with the settings of the spec.</summary>
+    /// <summary>Whether the API server would accept a member's pod with the settings of the present spec, according to
+    /// a dry run. The operator asks after the API server has refused a pod, to learn whether those settings would
+    /// help.</summary>
     public async Task<bool> AdmitsSpecAsync(
         ClusterLayout layout, Observation observation, string member, CancellationToken cancellationToken)
     {
@@ -100,8 +102,8 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         }
     }
 
-    /// <summary>Returns the layout from which a member's next pod is built. That layout has earlier settings if the
-    /// rollout has not reached the member yet, or has failed.</summary>
+    /// <summary>Returns the cluster's names and settings from which a member's next pod is built. They are earlier
+    /// settings than the spec's if the rollout has not reached the member yet, or has failed.</summary>
     private static ClusterLayout NextFor(string member, ClusterLayout layout, ReconcileState state) =>
         layout.WithTemplate(state.View!.Rollout.NextFor(member)?.Settings) ?? layout;
 

@@ -32,8 +32,9 @@ internal sealed class DefaultMemory(IKubernetesClient client)
         return isNewCluster && layout.Spec.Bootstrap?.FromEtcd is null;
     }
 
-    /// <summary>Returns the pod to create, with the default memory if that applies. Dry runs show whether the namespace
-    /// adds its own defaults, and whether it admits the operator's default.</summary>
+    /// <summary>Returns the pod to create. It gets the operator's default memory request and limit if its claim is
+    /// annotated for them, and if neither the spec nor the namespace sets its memory. Dry runs show whether the
+    /// namespace adds its own defaults, and whether it admits the operator's default.</summary>
     public async Task<V1Pod> AddAsync(
         V1Pod pod, ClusterLayout layout, IEnumerable<ObservedVolume> volumes, CancellationToken cancellationToken)
     {
@@ -51,8 +52,9 @@ internal sealed class DefaultMemory(IKubernetesClient client)
         if (admitted is not null)
             return limited;
 
-        // Both pods were refused if a ResourceQuota requires a limit but has no room at present. The pod with the limit
-        // is then the right one, because it may fit once the pod that it replaces is deleted.
+        // If a ResourceQuota requires a memory limit but has no room at present, the pod is refused both with and
+        // without the limit. The pod with the limit is the right one in that case, because it may fit once the pod that
+        // it replaces is deleted.
         return plain is null && isLimitedOverQuota ? limited : pod;
     }
 

@@ -37,9 +37,10 @@ internal sealed class PodPlacer(IKubernetesClient client)
         bool inspects = pod.GetAnnotation(Names.Inspects) is not null;
         bool mayLackAntiAffinity = inspects || !avoided.AreFull;
 
-        // Naming the avoided nodes is preferred, because an anti-affinity does not keep a node free while its member
-        // has no pod, and that matters if no node can be added. If the operator may not read CRDs to find out whether
-        // nodes are added, it names nodes only for a pod that may lack the anti-affinity.
+        // Naming the avoided nodes in the pod's affinity is preferred, because an anti-affinity does not keep a node
+        // free while its member has no pod, and that matters if no node can be added. The operator may lack the
+        // permission to read the CRDs that show whether an autoscaler adds nodes. In that case it names nodes only for
+        // a pod that may lack the anti-affinity.
         bool? areNodesAdded = avoided.Nodes.Length == 0 ? false : await HasProvisionerAsync(cancellationToken);
         bool namesNodes = areNodesAdded is { } added ? !added : mayLackAntiAffinity;
         if (namesNodes)
@@ -107,7 +108,8 @@ internal sealed class PodPlacer(IKubernetesClient client)
     }
 
     /// <summary>Returns the members that still have a pod although they are leaving or being replaced, followed by
-    /// those that the record no longer lists.</summary>
+    /// those that have a pod but are no longer in the KvCluster's status. A joining member may take their node or
+    /// zone.</summary>
     private static string[] LeavingMembersOf(ObservedCluster observed)
     {
         ClusterRecord record = observed.Record;
