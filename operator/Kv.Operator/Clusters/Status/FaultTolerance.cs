@@ -14,11 +14,13 @@ public static class FaultTolerance
 
     private const string TooFewMembers = Reasons.TooFewMembers;
 
-    /// <summary>Whether too many voters share a node or zone, so that moving a member could help.</summary>
+    /// <summary>Whether too many voters share a Kubernetes node or zone, so that moving a member could help.</summary>
+    /// <param name="tolerance">The value of the condition FaultTolerant; null if it is not known.</param>
     internal static bool IsCrowded(Assessment? tolerance) => tolerance is { IsTrue: false, Reason: not TooFewMembers };
 
-    /// <returns>Null if the cluster has not formed, is being adopted, or has a voter whose place has never been known.
-    /// </returns>
+    /// <returns>The value of the condition FaultTolerant. It is null if the cluster has not formed or is taking over an
+    /// etcd cluster. It is also null if a voter has no known node, and no earlier result about the placement of three
+    /// or more voters is stored.</returns>
     internal static Assessment? Of(PlanContext context, StoredFaultTolerance stored)
     {
         if (!context.HasFormed || context.IsAdopting)
@@ -45,6 +47,7 @@ public static class FaultTolerance
     }
 
     /// <summary>Finds a node or a zone that runs more voters than the quorum can lose.</summary>
+    /// <param name="domainOf">Selects either the node or the zone of a voter's place.</param>
     /// <returns>The names of those voters, with the node or zone as their key; null if there is no such place.
     /// </returns>
     private static IGrouping<string, string>? FindCrowd(MemberContext[] voters, Func<Place, string> domainOf) => voters

@@ -3,8 +3,8 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Clusters.Status;
 
-/// <summary>Translates the condition Available, which is the only place where the status stores since when a cluster
-/// serves.</summary>
+/// <summary>Reads the condition Available, which is the only place where the status stores since when a cluster has had
+/// a quorum.</summary>
 internal static class StoredAvailability
 {
     /// <summary>Returns the time since which the cluster has had a quorum; null if it has none.</summary>

@@ -4,9 +4,9 @@ using Kv.Operator.Clusters.Model;
 
 namespace Kv.Operator.Clusters.Status;
 
-/// <summary>What earlier passes have found about the placement of the voters. The condition FaultTolerant is the only
-/// place where the status stores these facts.</summary>
-/// <param name="Last">The last assessment; null if the status has none.</param>
+/// <summary>What earlier passes have found about how the voters are spread over Kubernetes nodes and zones. The
+/// condition FaultTolerant is the only place where the status stores these facts.</summary>
+/// <param name="Last">The stored value of that condition; null if the status lacks the condition.</param>
 /// <param name="AtRiskSince">The time since which the loss of one node or zone would cost the quorum; null if the last
 /// assessment found no such risk.</param>
 internal sealed record StoredFaultTolerance(Assessment? Last, DateTimeOffset? AtRiskSince)
