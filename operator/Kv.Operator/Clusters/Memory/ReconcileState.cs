@@ -14,8 +14,9 @@ namespace Kv.Operator.Clusters.Memory;
 /// loss in a restart causes delays, but no wrong decision.</summary>
 public sealed class ReconcileState
 {
-    /// <summary>The shortest time between two observations that count separately. A learner must be caught up in two
-    /// observations, and two that follow each other at once would not show that it keeps up.</summary>
+    /// <summary>The shortest time between two observations of a member that count separately. A learner is promoted to
+    /// a voter only after it has been caught up in two observations, and two that follow each other at once would not
+    /// show that it keeps up.</summary>
     private static readonly TimeSpan ObservationInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>The time before a volume expansion that the API server has refused is tried again. Other actions run in
@@ -32,7 +33,8 @@ public sealed class ReconcileState
     public string Uid { get; init; } = "";
 
     /// <summary>The UIDs of the cluster's cached claims at the time when the API server last confirmed that the
-    /// KvCluster exists; null before the first confirmation.</summary>
+    /// KvCluster exists; null before the first confirmation. If the claims change, the API server is asked again,
+    /// because a stale cache may show a deleted KvCluster beside claims that were restored for a new one.</summary>
     public HashSet<string>? ConfirmedClaims { get; set; }
 
     /// <summary>The number of leadership transfers that have failed in a row.</summary>
@@ -75,15 +77,17 @@ public sealed class ReconcileState
     /// from an adopted etcd cluster, so that the clients keep their address.</summary>
     public bool AreAliasesKept { get; set; }
 
-    /// <summary>The time and the error of the last compaction if it failed; otherwise null.</summary>
+    /// <summary>The time and the error of the operator's last compaction of the key history if it failed; otherwise
+    /// null.</summary>
     public (DateTimeOffset At, string Why)? CompactionFailure { get; set; }
 
-    /// <summary>What the preparation has last written, so that a pass does not repeat the write. For a shared object
-    /// such as a Service, the key is its kind and name, and the value is the hash of the applied object, or empty if
-    /// the object was deleted.</summary>
+    /// <summary>What step 1 of a pass has last written to Kubernetes, so that later passes do not repeat the write. For
+    /// an object such as a Service, the key is its kind and name, and the value is the hash of the applied object, or
+    /// empty if the object was deleted.</summary>
     public ConcurrentDictionary<string, string> Applied { get; } = new();
 
-    /// <summary>The last action if it was refused; null if it succeeded.</summary>
+    /// <summary>The last planned action if it was refused, usually by the API server; null if it succeeded. A pass that
+    /// retries the action does not report it as in progress again.</summary>
     public ClusterAction? Refused { get; set; }
 
     /// <summary>The restart of a rolling update that the API server has refused; null if there is none. Other actions
@@ -97,6 +101,7 @@ public sealed class ReconcileState
     /// <summary>Returns the delay before the next pass while the plan waits. The delay starts short and grows for as
     /// long as the plan waits for the same thing, because most waits either end at once or take long.</summary>
     /// <param name="awaited">The description of what the plan waits for.</param>
+    /// <param name="pauseMax">The longest delay to return.</param>
     public TimeSpan PauseBeforeNext(string awaited, TimeSpan pauseMax)
     {
         _pause = _awaited == awaited ? _pause * 1.5 : FirstPause;
