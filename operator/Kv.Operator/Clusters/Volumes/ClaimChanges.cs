@@ -13,9 +13,10 @@ namespace Kv.Operator.Clusters.Volumes;
 /// and the caller saves that object.</summary>
 internal static class ClaimChanges
 {
-    /// <summary>Labels a claim as retained. If the claim holds this cluster's data, this method also notes what a later
-    /// KvCluster of the same name needs in order to resume: that the claim's member was removed, or which members were
-    /// voters when the cluster was deleted.</summary>
+    /// <summary>Labels a claim as retained, which means that it is kept although its member or cluster is gone. If the
+    /// claim holds this cluster's data, this method also notes what a later KvCluster of the same name needs in order
+    /// to resume: that the claim's member was removed, or which members were voters when the cluster was
+    /// deleted.</summary>
     public static void Retain(ClusterLayout layout, ClusterRecord record, V1PersistentVolumeClaim claim)
     {
         claim.SetLabel(Names.Retained, "true");

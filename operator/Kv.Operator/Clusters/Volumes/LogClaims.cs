@@ -68,10 +68,12 @@ internal sealed class LogClaims(IKubernetesClient client)
         return log is null or { Metadata.DeletionTimestamp: not null } or { Status.Phase: "Lost" };
     }
 
-    /// <summary>Returns a changed copy of a log claim, which has the cluster UID and the retained label of the member's
-    /// data claim, and is grown to the size in the spec. If neither the data claim nor the member exists any more, the
-    /// log claim is labeled as retained.</summary>
-    /// <returns>The changed copy; null if the log claim needs no change.</returns>
+    /// <summary>Keeps the claim for a member's write-ahead log in step with the member's data claim. Returns a copy of
+    /// the log claim that has the data claim's cluster UID and retained label, and is grown to the size in the spec. If
+    /// neither the data claim nor the member exists any more, the copy is labeled as retained.</summary>
+    /// <param name="known">The cluster's claims, among which the data claim is looked up.</param>
+    /// <returns>The changed copy; null if the log claim needs no change, is being deleted, or belongs to another
+    /// cluster.</returns>
     public static V1PersistentVolumeClaim? Follow(
         ClusterLayout layout, V1PersistentVolumeClaim log, IEnumerable<V1PersistentVolumeClaim> known)
     {
