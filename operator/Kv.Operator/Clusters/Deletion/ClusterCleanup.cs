@@ -42,8 +42,9 @@ internal sealed class ClusterCleanup(IKubernetesClient client, ISnapshotEvents e
         return true;
     }
 
-    /// <summary>Whether a pod belongs to the deleted cluster. A pod whose volume a backup tool is filling has the same
-    /// annotations, but it must stay, because a user has restored it since the deletion.</summary>
+    /// <summary>Whether a pod belongs to the deleted cluster, and so must be deleted too. A pod whose volume a backup
+    /// tool is filling also names that cluster's UID, but it must stay, because a user has restored it since the
+    /// deletion.</summary>
     private static bool IsToDelete(V1Pod pod, ClusterLayout layout) =>
         pod.GetAnnotation(Names.ClusterUid) == layout.Uid && !RestoredObjectReader.IsFilling(pod);
 
@@ -53,8 +54,8 @@ internal sealed class ClusterCleanup(IKubernetesClient client, ISnapshotEvents e
         if (ObservedStateReader.Read(claim, layout) is not { IsOurs: true, IsRetained: false })
             return false;
 
-        // A claim that a backup tool has restored has the same annotations, but must be left alone. It is recognized
-        // because the claim UID in its annotation is not its own.
+        // A claim that a backup tool has restored also names the deleted cluster's UID, but must be left alone. It is
+        // recognized because the claim UID in its annotation is not its own.
         bool isRestored = ClaimHome.Read(claim) is { } home && home.Uid != claim.Uid();
         return !isRestored;
     }

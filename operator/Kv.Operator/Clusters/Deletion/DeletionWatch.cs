@@ -83,7 +83,8 @@ public sealed class DeletionWatch(
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
         _pending.Any(each => each.Value.Entity is TEntity old && ObjectKey.Of(old) == ObjectKey.Of(successor));
 
-    /// <summary>Makes one attempt at each cleanup that is due. Calls must not overlap.</summary>
+    /// <summary>Makes one attempt at each due cleanup after a deleted KvCluster or KvSnapshot. Calls must not
+    /// overlap.</summary>
     public async Task AdvanceAsync(CancellationToken cancellationToken)
     {
         foreach ((string uid, Deletion deletion) in _pending.ToArray().OrderBy(each => each.Key))
@@ -127,8 +128,10 @@ public sealed class DeletionWatch(
         return await _clusters.AdvanceAsync(new ClusterLayout(cluster, defaults), reasonToKeep, cancellationToken);
     }
 
-    /// <summary>Returns the reason why it is not safe to delete a deleted object's data. Returns null if the operator
-    /// saw the deletion, and the object did not merely disappear with its CRD or namespace.</summary>
+    /// <summary>Returns the reason why it is not safe to delete the volumes of a deleted KvCluster, or the file of a
+    /// deleted KvSnapshot. Returns null if the operator saw the deletion, and the object did not merely disappear with
+    /// its CRD or namespace.</summary>
+    /// <param name="definition">The name of the deleted object's CRD.</param>
     private async Task<string?> FindProblemAsync(
         Deletion deletion, string definition, CancellationToken cancellationToken)
     {
