@@ -27,7 +27,7 @@ internal sealed record ConditionAdvice(string Type, string Status, bool IsSeriou
         new(ConditionTypes.SpecValid, "False", IsSerious: true, Steps: null),
         new(
             ConditionTypes.MemberUnreachable, "True", IsSerious: true,
-            $"If its node runs, check the NetworkPolicies, DNS and certificates.")
+            $"If the member's node runs, check the NetworkPolicies, DNS and certificates.")
         {
             Reading = $"{Link("Failed connections", "security.md#failed-connections")}",
         },

@@ -22,22 +22,22 @@ internal sealed record ProblemAdvice(string Reason, AdviceText Steps, AdviceText
 
     public static ProblemAdvice PodsNotReady { get; } = new(
         nameof(PodsNotReady),
-        $"Check their pods and nodes. {CheckOperator}",
+        $"Check the members' pods and nodes. {CheckOperator}",
         $"{Runbook("KvOperatorNotLeading")}");
 
     public static ProblemAdvice FileDamaged { get; } = new(
         nameof(FileDamaged),
-        $"Take a snapshot now. Then delete its PVC, and it serves until it is replaced.",
+        $"Take a snapshot now. Then delete the PVC of the damaged member, which serves until it is replaced.",
         $"{Link("Damaged data", "operate/damage.md")}");
 
     public static ProblemAdvice MemberRepaired { get; } = new(
         nameof(MemberRepaired),
-        $"Read its log, and check its disk and its node's memory.",
+        $"Read the member's log, and check its disk and its node's memory.",
         $"{Link("Damaged data", "operate/damage.md")}");
 
     public static ProblemAdvice BackupKeyMissing { get; } = new(
         nameof(BackupKeyMissing),
-        $"Add it to the Secret as another line.",
+        $"Add the missing key to the Secret as another line.",
         $"{Link("Rotate the key", "backup/destinations.md#rotate-the-key")}");
 
     public static ProblemAdvice AuthenticationOff { get; } = new(
