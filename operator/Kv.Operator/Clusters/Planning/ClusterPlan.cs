@@ -33,8 +33,8 @@ public static class ClusterPlan
         new("", ProgressReason.AllAsWanted, context => new ClusterAction.Nothing(Summary(context)));
 
     /// <summary>Stage 1 handles the cases in which the operator must not manage the cluster as usual: the cluster is
-    /// being deleted, is paused or has no valid spec, or its pods and claims are copies or have another
-    /// owner.</summary>
+    /// being deleted, is paused or has no valid spec, or its pods and claims were copied by a backup tool or have
+    /// another owner.</summary>
     private static readonly PlanRule[] Guard =
     [
         // Cleans up a KvCluster that is being deleted. This rule is first, because deletion must also work when the
@@ -69,11 +69,12 @@ public static class ClusterPlan
     private static readonly PlanRule[] Form =
     [
         // Carries out a confirmed KvRestore. This rule leads its stage, because no other rule may change the cluster
-        // during a recovery.
+        // while the restore replaces its data.
         new("recover quorum", ProgressReason.Recovering, RecoveryRules.Recover),
 
-        // Holds a standby, which is a cluster without members that replays another cluster's archive. This rule
-        // precedes "bootstrap", because only a recovery may give a standby its first member.
+        // Ends the plan of a standby, which is a cluster without members that replays the backed-up log of a cluster at
+        // another site. This rule precedes "bootstrap", because only a confirmed KvRestore may give a standby its first
+        // member.
         new("stand by", ProgressReason.Standby, StandbyRules.StandBy),
 
         // Rebuilds a lost status from the volumes and the member list. This rule precedes "bootstrap", which would take
@@ -92,8 +93,8 @@ public static class ClusterPlan
         // hibernation must also work without a quorum.
         new("hibernate", ProgressReason.Hibernating, HibernationRules.Hibernate),
 
-        // Turns a hibernated cluster into a standby on request. This rule follows "hibernate", because the members must
-        // have stopped, and precedes "sleep", which ends the plan of a hibernated cluster.
+        // Turns a hibernated cluster into a standby of another site, on request. This rule follows "hibernate", because
+        // the members must have stopped, and precedes "sleep", which ends the plan of a hibernated cluster.
         new("become standby", ProgressReason.Hibernating, SourceRules.BecomeStandby),
 
         // Ends the plan while the cluster is hibernated, because the later rules would start or replace the stopped
@@ -126,8 +127,9 @@ public static class ClusterPlan
         // may return only with the new image, and no snapshot can be taken without a quorum.
         new("upgrade without quorum", ProgressReason.Rolling, UpgradeRules.SkipForLostQuorum),
 
-        // Reports an invalid recover annotation on a cluster without a quorum. This rule follows the rules that
-        // recreate pods, so that a bad annotation cannot keep the cluster from healing by itself.
+        // Reports an invalid recover annotation, with which a user asks for a restore, on a cluster without a quorum.
+        // This rule follows the rules that recreate pods, so that a bad annotation cannot keep the cluster from healing
+        // by itself.
         new("reject invalid recovery", ProgressReason.QuorumLost, RecoveryRules.RefuseRequest),
 
         // Reports a problem with the etcd cluster that is being adopted. This rule precedes "wait for quorum", so that
@@ -144,8 +146,9 @@ public static class ClusterPlan
     /// take writes and to tolerate a failure.</summary>
     private static readonly PlanRule[] FinishChanges =
     [
-        // Lifts the promotion seal, which makes a promoted standby refuse writes until a second member votes. This rule
-        // leads its stage, because clients are waiting to write, and lifting the seal needs no repair first.
+        // Lifts the promotion seal, which makes a standby that has taken over from another site refuse writes until a
+        // second member votes. This rule leads its stage, because clients are waiting to write, and lifting the seal
+        // needs no repair first.
         new("open promoted cluster", ProgressReason.Recovering, PromotionRules.LiftSeal),
 
         // Transfers the leadership as the move-leader annotation requests. The transfer needs only a quorum, so it does
@@ -227,7 +230,7 @@ public static class ClusterPlan
 
         // Restarts the next member whose settings are outdated. A seal, which makes the cluster refuse writes for a
         // switchover to another site, suspends every rollout. The reason is that the new image might be a release that
-        // lets a person disarm the seal.
+        // lets a person lift the seal like an ordinary etcd alarm.
         new("rolling update", ProgressReason.Rolling, context =>
             context.Desired.Seal is null ? RollingUpdateRules.Roll(context) : null),
 
@@ -279,8 +282,9 @@ public static class ClusterPlan
         // Waits until all members report the same storage version, because an upgrade is complete only then.
         new("check storage version", ProgressReason.Rolling, VersionRules.AwaitData),
 
-        // Waits until all members report the same cluster version, which is the other condition for an upgrade to be
-        // complete. This rule also reports a member that is older than the cluster version.
+        // Waits until all members report the same etcd cluster version, because an upgrade is complete only when they
+        // agree on that version as well as on the storage version. This rule also reports a member that is older than
+        // the cluster version.
         new("check cluster version", ProgressReason.Rolling, VersionRules.CompareCluster),
 
         // Defragments a member that has much unused space. This is routine maintenance, so it runs only when no repair,
@@ -299,8 +303,8 @@ public static class ClusterPlan
         // because a pod on a dead node may never terminate, and does no harm once its member is removed.
         new("wait for cleanup", ProgressReason.Removing, RemovalRules.AwaitCleanup),
 
-        // Reports on the recover annotation of a cluster that has a quorum. This rule is late, because the annotation
-        // must not block the maintenance of a working cluster.
+        // Reports on the recover annotation, with which a user asks for a restore, if the cluster has a quorum. This
+        // rule is late, because the annotation must not block the maintenance of a working cluster.
         new("reject unneeded recovery", ProgressReason.Recovering, RecoveryRules.ReportRequest),
 
         // Waits for the pod of a healthy member to become ready. This rule is late, because a failing sidecar can keep
@@ -319,8 +323,9 @@ public static class ClusterPlan
         // served, so the earlier rules go on maintaining the cluster.
         new("report failed rollout", ProgressReason.Rolling, TemplateRules.ReportFailure),
 
-        // Reports that the cluster is sealed against writes for a switchover, or that a standby has replaced it. This
-        // rule is late, because such a cluster may be needed again, and is therefore still maintained.
+        // Reports that the cluster refuses writes for a switchover to its standby at another site, or that the standby
+        // has replaced it. This rule is late, because such a cluster may be needed again, and is therefore still
+        // maintained.
         new("report seal", ProgressReason.Recovering, SourceRules.Report),
     ];
 
@@ -339,8 +344,9 @@ public static class ClusterPlan
     public static IReadOnlyList<PlanRule> Order { get; } =
         [.. Guard, .. Form, .. RegainQuorum, .. FinishChanges, .. PlannedChanges, .. Report, .. Settle];
 
-    /// <summary>Whether the rule wins only when the members need no action and have no problem. The caller may then
-    /// report a problem that it has found outside the plan, instead of the rule's result.</summary>
+    /// <summary>Whether the rule wins only when the members need no action and have no problem. If so, the caller may
+    /// report a problem that it has found outside the plan, such as a refused Service, instead of the rule's
+    /// result.</summary>
     public static bool IsLastResort(PlanRule rule) => rule == Idle || Settle.Contains(rule);
 
     /// <summary>Returns the next action and the rule that chose it.</summary>

@@ -16,7 +16,7 @@ internal sealed record PassProblems
     /// <summary>The message for the status if a member has denied the operator access; otherwise null.</summary>
     public string? Denial { get; init; }
 
-    /// <summary>Whether the members serve their clients while the operator can learn nothing from any member.
-    /// </summary>
+    /// <summary>Whether the members serve their clients while the operator can learn nothing from any member, for
+    /// example because they reject its login.</summary>
     public bool IsLockedOut { get; init; }
 }

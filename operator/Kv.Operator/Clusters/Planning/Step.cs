@@ -13,7 +13,8 @@ public sealed record Step(DesiredCluster Desired, ProgressReason Reason, Cluster
     public ClusterAction.Blocked? OtherProblem { get; init; }
 
     /// <summary>Whether the action comes from one of the plan's last rules, which are reached only if the members need
-    /// nothing. Any known problem is then reported instead of the action.</summary>
+    /// nothing. If so, a problem from outside the plan, such as a refused Service, is reported instead of the
+    /// action.</summary>
     public bool IsLastResort { get; init; }
 
     /// <summary>The message that explains why the adoption of an etcd cluster has stalled; null if no adoption has
@@ -24,8 +25,8 @@ public sealed record Step(DesiredCluster Desired, ProgressReason Reason, Cluster
     /// state only from the readiness of their pods.</summary>
     public bool IsLockedOut { get; init; }
 
-    /// <summary>Whether the API server would refuse to delete the KvCluster; null if spec.deletionProtection does not
-    /// ask for that protection.</summary>
+    /// <summary>Whether the API server would refuse to delete the KvCluster, because the Helm chart's admission policy
+    /// is in force; null if spec.deletionProtection does not ask for that protection.</summary>
     public bool? IsProtected { get; init; }
 
     public bool IsStandby => this is { Reason: ProgressReason.Standby, Action: ClusterAction.Nothing };

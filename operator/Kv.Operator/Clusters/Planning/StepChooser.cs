@@ -3,8 +3,9 @@ using Kv.Operator.Clusters.Planning.Rules;
 
 namespace Kv.Operator.Clusters.Planning;
 
-/// <summary>Step 3 of a pass. Asks <see cref="ClusterPlan"/> for the next action, and decides whether a problem that
-/// the earlier steps have met is reported in place of that action or beside it.</summary>
+/// <summary>The planning step of a reconcile pass. Asks <see cref="ClusterPlan"/> for the next action, and decides
+/// whether a problem that the pass has met while it prepared and observed the cluster is reported in place of that
+/// action or beside it.</summary>
 internal static class StepChooser
 {
     public static Step Choose(DesiredCluster desired, ObservedCluster observed, PassProblems problems)
@@ -45,9 +46,10 @@ internal static class StepChooser
         return planned with { Desired = report.Desired, OtherProblem = problem as ClusterAction.Blocked };
     }
 
-    /// <summary>Adds to a step that the members deny the operator access. The denial replaces the step's action only if
-    /// that action would achieve nothing, so an action that needs no access, such as recreating a pod, still runs.
-    /// </summary>
+    /// <summary>Makes the step report that the members deny the operator access, if they do. The denial replaces the
+    /// step's action only if that action would achieve nothing, so an action that needs no access, such as recreating a
+    /// pod, still runs.</summary>
+    /// <param name="denial">The status message about the denied access; null if no member has denied it.</param>
     private static Step AddDenial(Step step, string? denial)
     {
         if (denial is null || step.Desired.IsPaused || step.Desired.Problem is not null)

@@ -2,9 +2,9 @@ using Kv.Operator.Clusters.Model;
 
 namespace Kv.Operator.Clusters.Planning.Context;
 
-/// <summary>Finds the limits that the spec lowers below what the data needs. A member starts and serves reads with such
-/// a limit, but takes no writes. A limit that the spec keeps or raises never counts, because that change may be the
-/// cure for a store that is already full.</summary>
+/// <summary>Finds the limits (the database quota and the memory limit) that the spec lowers below what a member's
+/// stored keys need. A member starts and serves reads with such a limit, but takes no writes. A limit that the spec
+/// keeps or raises never counts, because that change may be the cure for a store that is already full.</summary>
 internal static class LoweredLimits
 {
     /// <summary>Returns the lowered quota or memory limit that the member's data exceeds. Returns null if the data fits
@@ -42,6 +42,7 @@ internal static class LoweredLimits
     }
 }
 
+/// <summary>A quota or memory limit that the spec has lowered below what a member's data needs.</summary>
 /// <param name="Cause">The member's problem, worded as a clause that a status message can include.</param>
-/// <param name="Earlier">The newest template that has a higher limit, and with which a member has served.</param>
+/// <param name="Earlier">The newest pod template that has a higher limit, and with which a member has served.</param>
 internal sealed record ExceededLimit(string Cause, PodTemplate Earlier);

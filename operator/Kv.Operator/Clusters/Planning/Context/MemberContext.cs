@@ -39,7 +39,8 @@ public sealed class MemberContext(
     /// response must not get a serving member removed.</summary>
     public bool IsServing => IsHealthy || HasJustMissedCheck();
 
-    /// <summary>Whether the member is a healthy voter that would survive a restart.</summary>
+    /// <summary>Whether the member is a healthy voter that would survive a restart, because its volume is intact and
+    /// holds this cluster's data.</summary>
     public bool IsSound => IsHealthy && HasData;
 
     public bool IsMoving => record is { Phase: MemberPhase.Replacing, Cause: ReplacementCause.Placement };
@@ -68,8 +69,8 @@ public sealed class MemberContext(
     /// <summary>Whether the member's volume exists and can be mounted.</summary>
     public bool HasVolume => volume is { IsOurs: true, IsTerminating: false, IsLost: false };
 
-    /// <summary>Whether the volume holds this cluster's data. The first member has data before its volume can be marked
-    /// with the cluster ID.</summary>
+    /// <summary>Whether the volume holds this cluster's data. The first member has data before the operator can note
+    /// the cluster ID on its claim, so its volume counts without that note while the cluster forms.</summary>
     public bool HasData => HasVolume && volume!.Origin != VolumeOrigin.Copy &&
         (volume.MarkedFor == context.Observed.Record.ClusterId || (volume.MarkedFor == 0 && IsFormingSeed));
 

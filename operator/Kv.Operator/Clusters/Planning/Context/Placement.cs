@@ -2,7 +2,7 @@ using Kv.Operator.Clusters.Model;
 
 namespace Kv.Operator.Clusters.Planning.Context;
 
-/// <summary>Where the voters run, and how a move would change that.
+/// <summary>The nodes and zones in which the voters run, and how moving one voter elsewhere would change that.
 ///
 /// A node or zone is crowded if it holds more voters than the cluster can lose. A move must lower the number of such
 /// surplus voters, on nodes first and then in zones, so moves cannot go in circles. Nodes or zones count only if there
@@ -46,11 +46,12 @@ internal sealed class Placement
         return voters.All(member => member.Place is not null) ? new Placement(context, voters) : null;
     }
 
-    /// <summary>The number of voters that the cluster can lose.</summary>
+    /// <summary>The number of voters that a cluster of the given size can lose without losing its quorum.</summary>
     public static int ToleratedOf(int voters) => voters - new Quorum(voters, voters).Size;
 
-    /// <summary>Returns the member whose move reduces the crowding most, or null if no move reduces it. Among equally
-    /// good members, followers come before the leader, and newer members before older members.</summary>
+    /// <summary>Returns the member whose move best relieves the nodes and zones that hold more voters than the cluster
+    /// can lose, or null if no move helps. Among equally good members, followers come before the leader, and newer
+    /// members before older members.</summary>
     public MemberContext? BestToMove() => _voters
         .Where(CanImprove)
         .OrderBy(member => _targets.Min(target => CrowdingAfter(member, target)))
@@ -88,7 +89,8 @@ internal sealed class Placement
 
     private static string Join(IEnumerable<string> names) => string.Join(',', names.Order(StringComparer.Ordinal));
 
-    /// <summary>The numbers of surplus voters on nodes and in zones if the given member ran at the target.</summary>
+    /// <summary>The numbers of surplus voters on nodes and in zones if the given member ran at the target. A node's or
+    /// zone's surplus is the number of its voters beyond those that the cluster can lose.</summary>
     private (int Nodes, int Zones) CrowdingAfter(MemberContext moved, Place target)
     {
         int Surplus(Func<Place, string> domainOf) => _voters

@@ -75,8 +75,8 @@ public sealed class PlanContext
     public IEnumerable<MemberEntry> Others => (Observed.Members ?? []).Where(entry => !entry.IsOurs);
 
     /// <summary>Whether the quorum has been missing for too long to be a brief interruption. If the quorum went missing
-    /// during a recovery, which stops all members, the members get as long to start again as after a
-    /// hibernation.</summary>
+    /// during a recovery (a KvRestore that replaces the cluster's data), which stops all members, the members get as
+    /// long to start again as after a hibernation.</summary>
     public bool HasLostQuorum
     {
         get
@@ -92,8 +92,9 @@ public sealed class PlanContext
     public MemberContext? OnDeletedVolume => Members.FirstOrDefault(member =>
         member is { HadData: true, HasData: false, Pod.IsTerminating: false, IsDown: false });
 
-    /// <summary>The number that the next recovery gets. The numbers on the volumes that earlier recoveries have fenced
-    /// (taken out of use) count too, because those numbers survive a loss of the status.</summary>
+    /// <summary>The number that the next recovery (a KvRestore that replaces the cluster's data) gets, so that no
+    /// restore can begin twice. The numbers on the volumes that earlier recoveries have fenced (taken out of use) count
+    /// too, because those numbers survive a loss of the status.</summary>
     public int NextRecoveryNumber => 1 + Math.Max(
         Observed.Record.Recovery?.Number ?? Observed.Record.LastRecovery?.Number ?? 0,
         Observed.Volumes.Where(volume => volume.IsOurs).Max(volume => volume.FencedBy) ?? 0);
@@ -135,9 +136,9 @@ public sealed class PlanContext
         return (Quorum with { Healthy = Quorum.Healthy - ending }).AllowsStopOf(member.IsHealthy);
     }
 
-    /// <summary>Whether a surplus member may be removed. A quorum of the remaining voters must be healthy and have
-    /// intact volumes. A voter whose volume is being deleted does not count, because it cannot survive a restart.
-    /// </summary>
+    /// <summary>Whether a member may be removed without a replacement, as in a scale-down. A quorum of the remaining
+    /// voters must be healthy and have intact volumes. A voter whose volume is being deleted does not count, because it
+    /// cannot survive a restart.</summary>
     public bool CanSpare(MemberContext member)
     {
         int ourSoundVoters = Members.Count(other =>
@@ -181,14 +182,14 @@ public sealed class PlanContext
 
     public ClusterAction.Wait Wait(string why) => new(why, Recheck);
 
-    /// <summary>Whether the answer comes from a failed member that serves no reads and is being replaced. A member that
-    /// cannot catch up knows the leader, but reports no member list. Its removal must not wait until it agrees with the
-    /// other members about that list.</summary>
+    /// <summary>Whether the reported status comes from a failed member that serves no reads and is being replaced. A
+    /// member that cannot catch up knows the leader, but reports no member list. Its removal must not wait until it
+    /// agrees with the other members about that list.</summary>
     private bool IsStuckAndReplaced(ObservedMemberStatus answer) => !answer.ServesReads &&
         Members.Any(member => member.Name == answer.Member && member is { HasFailed: true, Pod.ReadySince: null });
 
-    /// <summary>Whether the quorum went missing during the last recovery, and the members still have time to start.
-    /// </summary>
+    /// <summary>Whether the quorum went missing during the last recovery (a KvRestore, which stops all members), and
+    /// the members still have time to start.</summary>
     private bool IsStartingAfterRecovery(DateTimeOffset quorumLostSince)
     {
         if (Observed.Record.LastRecovery is not { } recovery)

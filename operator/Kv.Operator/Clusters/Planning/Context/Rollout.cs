@@ -9,21 +9,22 @@ public sealed class Rollout(PlanContext context)
 {
     private const int BackoffStepsMax = 4;
 
-    /// <summary>The recorded failure that stops the rollout of the desired template. It is null if the template has not
-    /// failed, or if another attempt is in progress.</summary>
+    /// <summary>The recorded failure that stops the rollout of the desired pod template. It is null if the template has
+    /// not failed, or if another attempt is in progress.</summary>
     public FailedRollout? Failure =>
         context.Observed.Record.FailedRollout is { At: not null } failed && failed.Template == Desired ? failed : null;
 
-    /// <summary>The problem that keeps the desired template from the members before any member has failed with it: the
-    /// new quota is too small, or a trial of the new pod was refused. It is null if there is no such problem.</summary>
+    /// <summary>The problem that keeps the desired pod template from the members before any member has failed with it:
+    /// the new database quota is too small, or the API server has refused a dry run of the new pod. It is null if there
+    /// is no such problem.</summary>
     public ClusterAction.Blocked? Hold => TooSmallQuota ?? Refusal;
 
     /// <summary>Whether the rollout has failed or is held back, so that the members keep their present
     /// settings.</summary>
     public bool IsStopped => Failure is not null || Hold is not null;
 
-    /// <summary>Whether the rolling update may restart the next member. After the API server has refused a trial of the
-    /// new pod, the update pauses for a while and then tries again.</summary>
+    /// <summary>Whether the rolling update may restart the next member. After the API server has refused a dry run of
+    /// the new pod, the update pauses for a while and then tries again.</summary>
     public bool MayRestart
     {
         get
@@ -35,21 +36,23 @@ public sealed class Rollout(PlanContext context)
     }
 
     /// <summary>The database quota to plan with. It is the desired quota, unless the rollout has stopped. In that case
-    /// it is the smallest quota among the templates with which the members last served.</summary>
+    /// it is the smallest quota among the pod templates with which the members last served clients.</summary>
     public long QuotaBytes => (IsStopped ? Served.Min(each => (long?)each.QuotaBytes) : null) ??
         context.Desired.QuotaBytes;
 
-    /// <summary>The templates with which the members have last served, the newest last.</summary>
+    /// <summary>The pod templates with which the members were last healthy and took writes, the newest last. The
+    /// members can return to these templates if a rollout fails.</summary>
     public IEnumerable<PodTemplate> Served =>
         context.Observed.Templates.Where(each => context.Members.Any(member => member.Record.Served == each.Hash));
 
-    /// <summary>The newest template with which a member has served; null if none is known.</summary>
+    /// <summary>The newest pod template with which a member was healthy and took writes; null if none is known, or if
+    /// all such templates have an image that is too old to read the members' data.</summary>
     public PodTemplate? Proven => Served.LastOrDefault(each => !each.IsTooOld);
 
     /// <summary>Whether the member on which the rollout failed has been removed. The problem may have been that
     /// member's own, so the rollout is tried again as soon as a Job has checked the new settings. In a cluster of one
-    /// or two members, such an attempt causes an outage. There the result is false if the member had recovered with its
-    /// old settings, and the new settings have not proved to work since.</summary>
+    /// or two members, such an attempt causes an outage. For such a small cluster the result is therefore false if the
+    /// member had recovered with its old settings, and the new settings have not proved to work since.</summary>
     public bool IsMemberGone
     {
         get
@@ -79,8 +82,8 @@ public sealed class Rollout(PlanContext context)
         }
     }
 
-    /// <summary>Whether a member may be given the desired template. That is so if the template has not failed, or if
-    /// its retry is due and no longer waits for the Job that checks the settings.</summary>
+    /// <summary>Whether a member may be given the desired pod template. That is so if the template has not failed, or
+    /// if its retry is due and no longer waits for the Job that checks the settings.</summary>
     public bool MayTry => Failure is null || (context.Now >= RetryAt && !context.Observed.AwaitsCheck);
 
     /// <summary>Whether only a person may retry the failed rollout. With one or two voters, each attempt causes an
@@ -88,10 +91,10 @@ public sealed class Rollout(PlanContext context)
     /// succeed.</summary>
     public bool NeedsPerson => Failure is { ShowsInCheck: false } && context.Quorum.Voters <= 2 && !IsMemberGone;
 
-    /// <summary>Whether the next new member gets the desired template although that template has failed. The template
-    /// changes where pods may run, and the member on which it failed may have been tied to other nodes by its volume.
-    /// The result is true once that volume is being deleted, while the member still serves until it is
-    /// replaced.</summary>
+    /// <summary>Whether the next new member gets the desired pod template although that template has failed. That is
+    /// worth trying if the template changes where pods may run, and the member on which it failed may have been tied to
+    /// other nodes by its volume. The result is true once that volume is being deleted, while the member still serves
+    /// until it is replaced.</summary>
     public bool TriesNewVolume => context.Members.Any(member => member.Name == Failure?.Member &&
         member is { IsHealthy: true, Volume.IsTerminating: true } && WayBackOf(member) is { HasOtherPlacement: true });
 
@@ -113,8 +116,8 @@ public sealed class Rollout(PlanContext context)
                 $"The rollout waits, because a trial of the new pod of {refused.Restart.Member} fails. {refused.Error}")
             : null;
 
-    /// <summary>Returns the template for the next pod of the named member. Null means that the pod gets the desired
-    /// template.</summary>
+    /// <summary>Returns the earlier template from which the next pod of the named member is built. Null means that the
+    /// pod gets the desired template.</summary>
     public PodTemplate? NextFor(string name)
     {
         if (context.Members.FirstOrDefault(each => each.Name == name) is { } member)
@@ -131,8 +134,9 @@ public sealed class Rollout(PlanContext context)
 
     /// <summary>Returns the template to which the member falls back if the desired template fails. That is normally the
     /// template with which the member last served. It is <see cref="Proven"/> instead if the member is new, or if its
-    /// own template is too old or would admit access that another member already refuses. Returns null if no such
-    /// template is known, or if it builds the same pod as the desired template.</summary>
+    /// own template has an image that is too old for the data, or would accept tokens or certificates that another
+    /// member already refuses. Returns null if no such template is known, or if it builds the same pod as the desired
+    /// template.</summary>
     public PodTemplate? WayBackOf(MemberContext member)
     {
         PodTemplate? proven = Proven;

@@ -33,8 +33,10 @@ public static class AdoptionRules
         return ProblemOf(context) ?? ReportUnhealthyOriginal(context);
     }
 
-    /// <summary>Moves leadership to a managed member, then removes the original members one at a time, unhealthy ones
-    /// first.</summary>
+    /// <summary>Completes the adoption of an etcd cluster: moves the leadership to one of the operator's members, and
+    /// then removes the original etcd members one at a time, unhealthy ones first. Returns null if no adoption is in
+    /// progress, if the spec does not allow the removal yet, or if the operator's members have not all
+    /// joined.</summary>
     public static ClusterAction? Finalize(PlanContext context)
     {
         if (!context.IsAdopting)
@@ -92,6 +94,7 @@ public static class AdoptionRules
     /// <summary>Transfers the leadership from an original etcd member to one of the operator's members, because
     /// removing the leader would stall the cluster until an election. Returns null if no original member leads, or if
     /// the transfer has failed too often.</summary>
+    /// <param name="others">The original etcd members that are still in the member list.</param>
     private static ClusterAction.MoveLeader? MoveLeader(PlanContext context, MemberEntry[] others)
     {
         MemberEntry? leader = others.FirstOrDefault(entry => entry.Id == context.LeaderId);

@@ -47,7 +47,8 @@ public static class AlarmRules
 
     /// <summary>Handles a NOSPACE alarm. The rule compacts, defragments one member at a time (the leader last), and
     /// disarms the alarm once all members have free space. If that frees too little, the rule returns null, so that
-    /// later rules can apply a larger quota or volume.</summary>
+    /// later rules can apply a larger quota or volume. It also returns null if there is no such alarm, or if no step
+    /// can be taken now.</summary>
     public static ClusterAction? ReclaimSpace(PlanContext context)
     {
         if (!context.HasAlarm(AlarmKind.NoSpace))
@@ -125,8 +126,8 @@ public static class AlarmRules
     }
 
     /// <summary>Handles a CORRUPT alarm for which no majority shows which member is wrong. Any member may have the last
-    /// good copy, so the operator removes no member, keeps the alarm, and asks a person to decide. A member that the
-    /// person has removed is then replaced.</summary>
+    /// good copy, so the operator removes no member, keeps the alarm, and asks a person to decide. Once that person has
+    /// removed a member from the member list, the operator replaces the member.</summary>
     private static ClusterAction AwaitPerson(PlanContext context)
     {
         if (context.Ready.FirstOrDefault(member => member.Entry is null) is { } removed)

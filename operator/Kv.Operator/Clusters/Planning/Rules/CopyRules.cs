@@ -3,7 +3,8 @@ using Kv.Operator.Clusters.Planning.Context;
 
 namespace Kv.Operator.Clusters.Planning.Rules;
 
-/// <summary>Turns copied volumes into a cluster of their own.
+/// <summary>Turns copies of a cluster's volumes, such as those that a backup tool has restored, into a cluster of their
+/// own.
 ///
 /// Copies cannot simply be started. They hold the original's cluster ID and peer addresses. They were also taken at
 /// different moments, so two older ones could outvote a newer one that has applied more. The copy with the most recent
@@ -13,13 +14,13 @@ namespace Kv.Operator.Clusters.Planning.Rules;
 /// prove that their data was written here. It deletes member pods that run on copies, and runs one <c>InspectionPod</c>
 /// per volume. That pod runs <c>kv-node data inspect</c>, and returns the cluster ID, the last log entry and the number
 /// of voters in its termination message. If the data proves to be this cluster's own, the volumes are resumed
-/// unchanged. Otherwise the most recent copy gets the annotation kvoperator.io/copy-of, the other copies are fenced,
-/// and the inspection pods are deleted. The first member's pod then runs <c>kv-node data detach</c> in an init
-/// container, which turns the data into a single-member cluster with a new ID and peer URL. The other members join it
-/// with empty volumes. Results live in the pods and the choice on the claim, so a restarted operator continues where it
-/// stopped, and an interrupted detach resumes when its container restarts. There is no timeout: if an inspection fails,
-/// or the usable volumes are no majority, the cluster is blocked until the user decides, because a guess could lose
-/// acknowledged writes.</remarks>
+/// unchanged. Otherwise the most recent copy gets the annotation kvoperator.io/copy-of, the other copies are fenced
+/// (taken out of use), and the inspection pods are deleted. The first member's pod then runs <c>kv-node data detach</c>
+/// in an init container, which turns the data into a single-member cluster with a new ID and peer URL. The other
+/// members join it with empty volumes. Results live in the pods and the choice on the claim, so a restarted operator
+/// continues where it stopped, and an interrupted detach resumes when its container restarts. There is no timeout: if
+/// an inspection fails, or the usable volumes are no majority, the cluster is blocked until the user decides, because a
+/// guess could lose acknowledged writes.</remarks>
 internal static class CopyRules
 {
     /// <summary>Stops or adopts the pods that a backup tool has restored, discards a status that describes the original
@@ -38,9 +39,9 @@ internal static class CopyRules
         return EndInspections(context) ?? AdoptPod(context);
     }
 
-    /// <summary>Inspects each volume with a pod, and then chooses the volume with the most recent log as the start of a
-    /// new cluster. If the inspections show that the data was written by this very cluster, the volumes are resumed
-    /// instead.</summary>
+    /// <summary>Inspects each possibly copied volume with a pod, and then chooses the volume with the most recent log
+    /// as the start of a new cluster. If the inspections show that the data was written by this very cluster, the
+    /// volumes are resumed instead.</summary>
     /// <param name="volumes">The usable volumes of one cluster. At least one of them is a copy, or may be a
     /// copy.</param>
     public static ClusterAction Choose(PlanContext context, ObservedVolume[] volumes)
@@ -86,8 +87,9 @@ internal static class CopyRules
         };
     }
 
-    /// <summary>Returns a message that says why no copy can be chosen safely, or null if the most recent copy may be
-    /// used.</summary>
+    /// <summary>Returns a message that says why none of the copied volumes can safely start a new cluster, or null if
+    /// the volume with the most recent log may be used.</summary>
+    /// <param name="found">Each volume, with what its inspection pod has read from it.</param>
     private static string? FindProblem(
         PlanContext context, List<(ObservedVolume Volume, VolumeContents Contents)> found)
     {
@@ -121,8 +123,9 @@ internal static class CopyRules
     private static bool HasUserChosen(PlanContext context) =>
         context.Desired.ResumeFrom != 0 || context.Desired.TakesCopies;
 
-    /// <summary>Reports a failed inspection. An image without <c>data inspect</c> can still resume the volumes, if the
-    /// user confirms with resumeFrom that they belong to this cluster.</summary>
+    /// <summary>Reports that a pod has failed to inspect a restored volume. An image without <c>data inspect</c> can
+    /// still resume the volumes, if the user confirms with resumeFrom that they belong to this cluster.</summary>
+    /// <param name="mayBeOwnData">Whether none of the volumes is known to be a copy.</param>
     private static ClusterAction ReportFailure(
         PlanContext context, ObservedVolume volume, string failure, bool mayBeOwnData)
     {
@@ -139,8 +142,8 @@ internal static class CopyRules
             $"go on without it.{choice}");
     }
 
-    /// <summary>Creates the pod that inspects the volume, after deleting any other pod of that name. Returns null if
-    /// the right inspection pod exists already.</summary>
+    /// <summary>Creates the pod that reads the cluster ID and the last log entry from a possibly copied volume, after
+    /// deleting any other pod of that name. Returns null if the right inspection pod exists already.</summary>
     private static ClusterAction? StartInspection(PlanContext context, ObservedVolume volume)
     {
         if (PodOf(context, volume) is not { } pod)
@@ -192,9 +195,9 @@ internal static class CopyRules
             running.Member, running.Uid, running.Version, "Its volume is a copy with the identity of another member.");
     }
 
-    /// <summary>Discards a status that describes the original cluster and not these volumes. That is the case if a
-    /// backup tool has restored the status, or if all volumes in the status were lost or replaced by restored copies.
-    /// Returns null if the status still fits.</summary>
+    /// <summary>Discards a status that describes the cluster from which the volumes were copied, and not the copies.
+    /// That is the case if a backup tool has restored the status, or if all volumes in the status were lost or replaced
+    /// by restored copies. Returns null if the status still fits.</summary>
     private static ClusterAction? ForgetOriginal(PlanContext context)
     {
         bool IsRestored(MemberContext member) =>

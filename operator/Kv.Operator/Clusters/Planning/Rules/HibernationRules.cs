@@ -12,9 +12,9 @@ public static class HibernationRules
 {
     private static readonly TimeSpan Recheck = TimeSpan.FromSeconds(2);
 
-    /// <summary>Takes the next step toward hibernation: takes the last snapshot, or stops a member. Returns null
-    /// instead of waiting for the snapshot, so that the other rules go on maintaining the cluster until the snapshot is
-    /// verified.</summary>
+    /// <summary>Takes the next step toward hibernation: takes the last snapshot, or stops a member. Returns null if no
+    /// hibernation is requested or it is complete. It also returns null instead of waiting for the snapshot, so that
+    /// the other rules go on maintaining the cluster until the snapshot is verified.</summary>
     public static ClusterAction? Hibernate(PlanContext context) => context switch
     {
         { Desired.IsHibernated: false } or { Observed.Record.Hibernation.Step: Asleep } => null,
@@ -53,7 +53,7 @@ public static class HibernationRules
 
     /// <summary>Whether the hibernation record can be discarded, because the request was withdrawn before the members
     /// stopped, or because the waking has ended. The waking also ends if most members have damaged files, or if the
-    /// cluster does not wake in time. The cluster is then treated as having lost its quorum.</summary>
+    /// cluster does not wake in time. In those two cases the cluster is treated as having lost its quorum.</summary>
     internal static bool IsOver(PlanContext context) => context.Observed.Record.Hibernation switch
     {
         { Step: TakingSnapshot } => !context.Desired.IsHibernated,
@@ -121,8 +121,8 @@ public static class HibernationRules
         context.Now,
         "The cluster is to hibernate.");
 
-    /// <summary>Deletes the next member's pod, or records that all members have stopped. The leader stops last, so that
-    /// no election is held.</summary>
+    /// <summary>Deletes the next member's pod for a hibernation, or records that all members have stopped. The leader
+    /// stops last, so that no election is held.</summary>
     private static ClusterAction Stop(PlanContext context)
     {
         if (context.OnDeletedVolume is { } doomed)
@@ -136,8 +136,8 @@ public static class HibernationRules
             : Enter(Asleep, context.Observed.Record.Hibernation!.Snapshot, "All members have stopped.");
     }
 
-    /// <summary>The cluster's pods that still have to stop. A terminating pod on a dead node is left out, because it
-    /// may never end.</summary>
+    /// <summary>The cluster's pods that still have to stop for a hibernation. A terminating pod on a dead node is left
+    /// out, because it may never end.</summary>
     private static IEnumerable<ObservedPod> Running(PlanContext context) =>
         context.Observed.Pods.Where(pod => pod is { IsOurs: true } and not { IsTerminating: true, NodeDownSince: { } });
 

@@ -94,9 +94,9 @@ public static class JoiningRules
     /// problem.</summary>
     private static ClusterAction? BeforeAdding(PlanContext context, MemberContext member)
     {
-        // etcd's member list is authoritative. A volume is marked with the cluster ID only after its member was in that
-        // list. So a marked volume means that something other than the operator has removed the member, whose data is
-        // now unusable.
+        // etcd's member list is authoritative. A volume's claim is marked (annotated) with the cluster ID only after
+        // its member was in that list. So a marked volume means that something other than the operator has removed the
+        // member, whose data is now unusable.
         bool wasTakenOut = member.Volume is { MarkedFor: not 0 };
         if (wasTakenOut)
             return AbortJoin(member, "It was removed from the member list while it was joining.");

@@ -16,8 +16,9 @@ public static class LifecycleRules
         if (!context.Observed.HasFinalizer)
             return new ClusterAction.Nothing("The cluster is deleted.");
 
-        // A restore in the step Clearing is finished first. During that step all volumes may be fenced (taken out of
-        // use), so a later KvCluster of this name would find no volume to resume from.
+        // A restore in the step Clearing, which swaps the old volumes for the restored one, is finished first. During
+        // that step all volumes may be fenced (taken out of use), so a later KvCluster of this name would find no
+        // volume to resume from.
         if (context.Observed.Record.Recovery is { Step: RecoveryStep.Clearing, Member: not "" } recovery)
             return SwitchRules.Clear(context, recovery);
 
@@ -68,8 +69,8 @@ public static class LifecycleRules
     }
 
     /// <summary>Whether the pod belongs to a member that was already replaced, and is terminating on a dead node. A
-    /// deletion does not wait for such a pod, because the pod may never end, and its volume is already
-    /// retained.</summary>
+    /// deletion does not wait for such a pod, because the pod may never end, and its volume is already set aside to be
+    /// kept.</summary>
     private static bool IsAbandoned(PlanContext context, ObservedPod pod) =>
         pod is { IsTerminating: true, NodeDownSince: not null } && context.Observed.Record.Find(pod.Member) is null;
 }

@@ -24,9 +24,9 @@ public static class PlacementRules
         { Cause = ReplacementCause.Placement };
     }
 
-    /// <summary>Cancels a move that cannot succeed or that delays a repair, and keeps the old member. The joining rules
-    /// then find one member too many, and remove the new member. Returns null if no move should be cancelled, or if the
-    /// new member already votes.</summary>
+    /// <summary>Cancels the move of a member to another node if the move cannot succeed or delays a repair, and keeps
+    /// the old member. The joining rules then find one member too many, and remove the new member. Returns null if no
+    /// move should be cancelled, or if the new member already votes.</summary>
     public static ClusterAction? Cancel(PlanContext context)
     {
         if (MoverOf(context) is not { } member || context.Joiner is { IsVoter: true })
@@ -41,9 +41,9 @@ public static class PlacementRules
     internal static AvoidedPlaces? PlacesToAvoid(PlanContext context) =>
         MoverOf(context) is { } member ? Placement.Of(context)?.PlacesToAvoid(member) : null;
 
-    /// <summary>The earliest time at which a member may be moved, or null if the status does not yet report that the
-    /// placement puts the quorum at risk. Each new pod postpones the move, because the next step of a node drain may
-    /// change the placement again. A cancelled move postpones the next move too.</summary>
+    /// <summary>The earliest time at which a member may be moved to a safer node or zone, or null if the status does
+    /// not yet report that the placement puts the quorum at risk. Each new pod postpones the move, because the next
+    /// step of a node drain may change the placement again. A cancelled move postpones the next move too.</summary>
     internal static DateTimeOffset? NextMoveAt(PlanContext context)
     {
         if (context.Observed.AtRiskSince is not { } reported)
@@ -55,14 +55,15 @@ public static class PlacementRules
         return retry > settled ? retry : settled;
     }
 
-    /// <summary>The member that is being moved and whose replacement has not joined yet, or null if there is
-    /// none.</summary>
+    /// <summary>The member that is being moved to another node and whose replacement has not joined yet, or null if
+    /// there is none.</summary>
     private static MemberContext? MoverOf(PlanContext context) =>
         context.IsComplete
             ? null
             : context.Members.FirstOrDefault(member => member is { IsMoving: true, IsVoter: true });
 
-    /// <summary>Returns the reason to cancel the member's move, as a clause, or null if the move may go on.</summary>
+    /// <summary>Returns the reason to cancel the member's move to another node, as a clause for a status message, or
+    /// null if the move may go on.</summary>
     private static string? WhyCancel(PlanContext context, MemberContext member)
     {
         PlanTimeouts times = context.Desired.Times;

@@ -36,8 +36,9 @@ public static class RebuildRules
                 stray.Member, stray.Uid, stray.Version, "The pod belongs to no known member.");
     }
 
-    /// <summary>Whether a pod of this cluster, or a left-over pod, belongs to no member in the status and may be
-    /// deleted. A pod that is already terminating, or that a backup tool is still restoring, is left alone.</summary>
+    /// <summary>Whether a pod of this cluster, or a pod that an earlier KvCluster of this name has left, belongs to no
+    /// member in the status and may be deleted. A pod that is already terminating, or that a backup tool is still
+    /// restoring, is left alone.</summary>
     private static bool IsStray(PlanContext context, ObservedPod pod)
     {
         if (pod.IsTerminating || pod.IsBeingRestored)
@@ -47,8 +48,8 @@ public static class RebuildRules
     }
 
     /// <summary>Records a member that the operator has added to etcd's member list but that is missing from the status,
-    /// because the request seemed to have failed. As a learner, that member would block other joins, so it must be
-    /// promoted or removed. Returns null if there is no such member.</summary>
+    /// because the MemberAdd request seemed to have failed. As a learner, that member would block other joins, so it
+    /// must be promoted or removed. Returns null if there is no such member.</summary>
     private static ClusterAction.RebuildStatus? RecallFromMembers(PlanContext context)
     {
         MemberEntry? stray = (context.Observed.Members ?? []).FirstOrDefault(entry =>
@@ -63,8 +64,8 @@ public static class RebuildRules
                 "It is in the member list but was missing from the status.");
     }
 
-    /// <summary>Records the member of a volume that is missing from the status. Returns null if the volume's name is
-    /// not that of a member.</summary>
+    /// <summary>Adds the member that a volume belongs to, and that the status lacks, to the status. Returns null if the
+    /// volume's name is not that of a member.</summary>
     private static ClusterAction? RecordMemberOf(PlanContext context, ObservedVolume volume)
     {
         int serial = context.Desired.SerialOf(volume.Member);

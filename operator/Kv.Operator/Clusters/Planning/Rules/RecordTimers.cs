@@ -3,8 +3,9 @@ using Kv.Operator.Clusters.Planning.Context;
 
 namespace Kv.Operator.Clusters.Planning.Rules;
 
-/// <summary>Brings the cluster's record up to date with the observed state. The record notes when each failure began,
-/// so that timeouts survive an operator restart. Entries of operations that have ended are dropped.</summary>
+/// <summary>Brings the cluster's record, which is the operator's own state in the KvCluster's status, up to date with
+/// the observed state. The record notes when each failure began, so that timeouts survive an operator restart. Entries
+/// of operations that have ended are dropped.</summary>
 public static class RecordTimers
 {
     public static ClusterRecord Refresh(DesiredCluster desired, ObservedCluster observed)

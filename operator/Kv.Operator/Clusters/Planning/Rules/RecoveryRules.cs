@@ -3,15 +3,15 @@ using Kv.Operator.Clusters.Planning.Context;
 
 namespace Kv.Operator.Clusters.Planning.Rules;
 
-/// <summary>Replaces a cluster's data as a confirmed KvRestore asks. All members are stopped first. Then
-/// <see cref="SurvivorRules"/> or <see cref="SwitchRules"/> start the new cluster. No volume is deleted. Each recovery
-/// takes the next number, and a plan is made for one number, so no plan can begin twice.
-/// <see cref="Backups.Restores.RestoreReconciler"/> describes the dry run and the confirmation that come
-/// first.</summary>
+/// <summary>Carries out a recovery, which replaces a cluster's data as a confirmed KvRestore asks. All members are
+/// stopped first. Then <see cref="SurvivorRules"/> or <see cref="SwitchRules"/> start the new cluster. No volume is
+/// deleted. Each recovery takes the next number, and the plan that a user confirms in a KvRestore is made for one
+/// number, so no such plan can begin twice. <see cref="Backups.Restores.RestoreReconciler"/> describes the dry run and
+/// the confirmation that come first.</summary>
 public static class RecoveryRules
 {
-    /// <summary>The time after the start of a recovery by which a pod on a healthy node has terminated. After this
-    /// time, the status suggests that the pod's node may be down.</summary>
+    /// <summary>How long a pod on a healthy node may take to terminate once a KvRestore has begun to stop the members.
+    /// After this time, the status suggests that the pod's node may be down.</summary>
     private static readonly TimeSpan UsualStop = TimeSpan.FromMinutes(2);
 
     public static ClusterAction? Recover(PlanContext context)
@@ -31,16 +31,17 @@ public static class RecoveryRules
         };
     }
 
-    /// <summary>Blocks the plan if the cluster has no quorum and its recover annotation is invalid, so that the user
-    /// learns that the annotation will not bring the quorum back. Returns null in any other case.</summary>
+    /// <summary>Blocks the plan if the cluster has no quorum and its recover annotation, which asks for a restore, is
+    /// invalid, so that the user learns that the annotation will not bring the quorum back. Returns null in any other
+    /// case.</summary>
     public static ClusterAction? RefuseRequest(PlanContext context) =>
         context is { Observed.Record.Recovery: null, Quorum.Holds: false, Desired.Request.Problem: { } problem }
             ? new ClusterAction.Blocked(BlockReason.RecoveryRefused, problem)
             : null;
 
-    /// <summary>Reports on the recover annotation of a cluster that has a quorum: either why the request is refused, or
-    /// that its KvRestore is still preparing the data. Returns null if there is no annotation, or if the request is a
-    /// dry run or was already handled.</summary>
+    /// <summary>Reports on the recover annotation, which asks for a restore, of a cluster that has a quorum: either why
+    /// the request is refused, or that its KvRestore is still preparing the data. Returns null if there is no
+    /// annotation, or if the request is a dry run or was already handled.</summary>
     public static ClusterAction? ReportRequest(PlanContext context) => context.Desired.Request switch
     {
         null or { IsHarmless: true } => null,
@@ -53,9 +54,10 @@ public static class RecoveryRules
     internal static ObservedRestore? RestoreOf(PlanContext context, RecoveryRecord recovery) =>
         context.Observed.Restores.FirstOrDefault(each => each.Recovery.RestoreUid == recovery.RestoreUid);
 
-    /// <summary>Ends the recovery if its request was withdrawn, or if it was meant for a lost quorum and the quorum is
-    /// back. Returns null if the recovery must go on. A cluster without an ID always goes on, because there is no old
-    /// cluster to return to, and an empty cluster would form.</summary>
+    /// <summary>Cancels the replacement of the cluster's data if its KvRestore or recover annotation was withdrawn, or
+    /// if it was meant for a lost quorum and the quorum is back. Returns null if the recovery must go on. A cluster
+    /// without an ID always goes on, because there is no old cluster to return to, and an empty cluster would
+    /// form.</summary>
     internal static ClusterAction? Withdraw(PlanContext context, RecoveryRecord recovery)
     {
         if (!context.HasFormed)
@@ -74,9 +76,10 @@ public static class RecoveryRules
             : null;
     }
 
-    /// <summary>Takes the old members out of use, one step at a time: deletes their remaining pods, fences their claims
-    /// so that the claims are never reused, and then drops the members from the record. Returns null when all of that
-    /// is done.</summary>
+    /// <summary>Takes the old members out of use, one step at a time: deletes their remaining pods, marks their claims
+    /// as fenced so that the claims are never reused, and then drops the members from the record. Returns null when all
+    /// of that is done.</summary>
+    /// <param name="isOther">Whether the member with this name is not part of the recovered cluster.</param>
     internal static ClusterAction? FenceOthers(PlanContext context, RecoveryRecord recovery, Func<string, bool> isOther)
     {
         foreach (ObservedPod pod in context.Observed.Pods.Where(pod => pod.IsOurs && isOther(pod.Member)))
@@ -167,8 +170,8 @@ public static class RecoveryRules
     }
 
     /// <summary>Continues a recovery that an earlier release of the operator began without preparing a volume. Such a
-    /// recovery fences the old volumes first, and then leaves the restore to the bootstrap rule. This method returns
-    /// null until that rule has formed the cluster.</summary>
+    /// recovery takes the old volumes out of use first, and then leaves the restore to the bootstrap rule. This method
+    /// returns null while it waits for that rule to form the cluster.</summary>
     private static ClusterAction? FinishUnprepared(PlanContext context, RecoveryRecord recovery)
     {
         string source = recovery.DescribeSource();

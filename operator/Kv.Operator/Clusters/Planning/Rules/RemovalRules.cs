@@ -164,8 +164,8 @@ public static class RemovalRules
         return new ClusterAction.Forget(member.Name, "Its removal is complete.");
     }
 
-    /// <summary>Whether the removed member's volume must not be deleted yet, because too few of the remaining members
-    /// are healthy and have their own data.</summary>
+    /// <summary>Whether the volume of a member that has left the member list must not be deleted yet, because too few
+    /// of the remaining members are healthy and have their own data.</summary>
     private static bool MayBeNeeded(PlanContext context, MemberContext member)
     {
         if (member.Record.Cause == ReplacementCause.JoinAborted)

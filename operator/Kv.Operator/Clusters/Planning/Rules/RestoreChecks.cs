@@ -9,7 +9,8 @@ public static class RestoreChecks
 {
     public const string IsSealed = "The cluster is sealed, and a restore would let it accept writes again.";
 
-    /// <summary>How long the user has to confirm the plan that a KvRestore offers.</summary>
+    /// <summary>How long the user has to confirm a KvRestore's plan, which states what the restore would keep and
+    /// lose.</summary>
     public static readonly TimeSpan PlanLife = TimeSpan.FromMinutes(30);
 
     /// <summary>Returns the reason why the restore must never begin, as a message for the user. Returns null if the
@@ -46,6 +47,8 @@ public static class RestoreChecks
 
     /// <summary>Returns what the restore must wait for, as a phrase for a status message. Returns null if the members
     /// may be stopped now.</summary>
+    /// <param name="source">Where the restore takes its data from.</param>
+    /// <param name="needsQuorumLoss">Whether the restore may begin only if the cluster has lost its quorum.</param>
     public static string? Awaited(PlanContext context, RecoverySource source, bool needsQuorumLoss)
     {
         if (context.Observed.Record.Recovery is not null &&
@@ -70,8 +73,8 @@ public static class RestoreChecks
         return context.HasLostQuorum ? null : "the loss of quorum to last, because it may be a passing one";
     }
 
-    /// <summary>Whether another restore may replace the recovery in progress. This must be possible when that recovery
-    /// cannot be withdrawn and may never finish.</summary>
+    /// <summary>Whether another restore may replace the restore that is in progress. This must be possible when the
+    /// restore in progress cannot be withdrawn and may never finish.</summary>
     public static bool IsReplaceable(PlanContext context) => context.Observed.Record.Recovery?.Step switch
     {
         RecoveryStep.Forcing or RecoveryStep.Restarting => !context.Quorum.Holds,
@@ -90,8 +93,8 @@ public static class RestoreChecks
     }
 
     /// <summary>Returns the name of the surviving voter with the most recent log, if that log is more recent than the
-    /// log of the named member. Returns null if it is not, or if the named member is no survivor or does not
-    /// answer.</summary>
+    /// log of the named member. Returns null if it is not, or if the named member is no voter with undamaged data or
+    /// does not answer.</summary>
     public static string? MoreRecentThan(PlanContext context, string name)
     {
         MemberContext[] survivors = Survivors(context);
@@ -102,8 +105,8 @@ public static class RestoreChecks
         return isMoreRecent ? best.Name : null;
     }
 
-    /// <summary>Returns a message that says why the named member cannot supply the data for a recovery, or null if it
-    /// can.</summary>
+    /// <summary>Returns a message that says why the named member cannot supply the data from which a cluster without a
+    /// quorum is rebuilt, or null if it can.</summary>
     public static string? ProblemOfSurvivor(PlanContext context, string name)
     {
         string[] fit = [.. Survivors(context).Select(member => member.Name)];
@@ -120,23 +123,25 @@ public static class RestoreChecks
         return $"{name} cannot be the survivor: it {why}. {choice}";
     }
 
-    /// <summary>Explains to the user why no member can supply the data for a recovery. Damaged data is still data, and
-    /// may be the only copy, so the message never says that damaged data is gone.</summary>
+    /// <summary>Explains to the user why no member can supply the data from which a cluster without a quorum is
+    /// rebuilt. Damaged data is still data, and may be the only copy, so the message never says that damaged data is
+    /// gone.</summary>
     public static string WhyNoSurvivor(PlanContext context) =>
         context.Members.Any(member => member is { HasData: true, Pod.HasDamagedFiles: true })
             ? "Each voter with data has damaged files. Restore a backup, or without one run kubectl kv accept."
             : "No voter still has its data, so recover from a snapshot or the archive.";
 
-    /// <summary>Returns the volume that holds the data for the recovery, or null if that volume is gone or
-    /// unusable.</summary>
+    /// <summary>Returns the volume that holds the data from which the recovery starts the new cluster, or null if that
+    /// volume is gone or unusable.</summary>
     public static ObservedVolume? VolumeOf(PlanContext context, RecoveryRecord recovery) =>
         context.Observed.Volumes.FirstOrDefault(volume => volume.Member == recovery.Member &&
             volume is { IsOurs: true, IsTerminating: false, IsLost: false, Origin: VolumeOrigin.Here });
 
     private static string? WhyPromotionVoid(PlanContext context, ObservedRestore promotion)
     {
-        // A promotion is void if its claim no longer belongs to a standby. If the status is lost before a switchover is
-        // done, only the claim shows that the promotion must not begin again.
+        // The promotion of a standby to a serving cluster is void if its claim no longer belongs to a standby. If the
+        // status is lost before the switchover between the sites is done, only the claim shows that the promotion must
+        // not begin again.
         ObservedVolume? volume = VolumeOf(context, promotion.Recovery);
         if (volume is { IsStandby: false })
             return "The standby has been promoted already.";

@@ -40,7 +40,8 @@ public static class RollingUpdateRules
     }
 
     /// <summary>Restarts the next member whose settings are outdated, once the members that were updated before are
-    /// stable. Returns null if no member is outdated, or if the update is deferred or stopped.</summary>
+    /// stable. Returns null if no member is outdated, if the update waits for its rollout window, or if the new
+    /// settings have failed or are held back.</summary>
     /// <remarks>All members are healthy here, because the rules for repairs come earlier in the plan.</remarks>
     public static ClusterAction? Roll(PlanContext context)
     {
@@ -63,6 +64,8 @@ public static class RollingUpdateRules
 
     /// <summary>Restarts a healthy member, after transferring its leadership if it leads. The result is a wait or a
     /// block instead if the member has a damaged file, or if the quorum checks do not allow stopping it.</summary>
+    /// <param name="rollsTo">The hash of the pod template that the member gets; empty if the restart is not part of a
+    /// rolling update.</param>
     internal static ClusterAction Restart(PlanContext context, MemberContext member, string why, string rollsTo = "")
     {
         // A member with a damaged file is not restarted. If the file was deleted, the running process may hold the only

@@ -3,16 +3,17 @@ using Kv.Operator.Clusters.Planning.Context;
 
 namespace Kv.Operator.Clusters.Planning.Rules;
 
-/// <summary>Keeps a standby, which only replays another cluster's archive, from forming a cluster. If the standby was a
-/// serving cluster before, these rules also keep the volumes of its former members.</summary>
+/// <summary>Keeps a standby, which only replays the archive (the continuous log backup) of a cluster at another site,
+/// from forming a cluster. If the standby was a serving cluster before, these rules also keep the volumes of its former
+/// members.</summary>
 public static class StandbyRules
 {
     private const string KeptBeside = "It is kept beside the standby.";
 
-    /// <summary>Ends the plan of a standby, after setting aside the volumes of former members. Returns null if the
-    /// cluster is not a standby. Only a cluster without members or their data can be a standby, so no manifest can stop
-    /// a cluster that serves. A standby stays a standby until a recovery begins, so no change of its spec can promote
-    /// it.</summary>
+    /// <summary>Ends the plan of a standby (a cluster that only replays the backed-up log of another site), after
+    /// setting aside the volumes of former members. Returns null if the cluster is not a standby. Only a cluster
+    /// without members or their data can be a standby, so no manifest can stop a cluster that serves. A standby stays a
+    /// standby until a confirmed KvRestore begins, so no change of its spec can make it serve clients.</summary>
     public static ClusterAction? StandBy(PlanContext context)
     {
         bool hasNoMembers = context is { HasFormed: false, Members: [], Observed.Record.Recovery: null };
@@ -27,8 +28,8 @@ public static class StandbyRules
             new ClusterAction.Nothing("The cluster is a standby, and serves no clients until it is promoted.");
     }
 
-    /// <summary>Returns the volume onto which the standby replays its source's archive, or null if there is
-    /// none.</summary>
+    /// <summary>Returns the volume onto which the standby replays the backed-up log of the cluster that it follows, or
+    /// null if there is none.</summary>
     public static ObservedVolume? VolumeOf(PlanContext context) => VolumesOf(context).FirstOrDefault();
 
     /// <summary>Returns the standby's volumes, the newest first. A standby has several volumes only after the node of
@@ -38,9 +39,9 @@ public static class StandbyRules
         .OrderByDescending(volume => context.Desired.SerialOf(volume.Member));
 
     /// <summary>Returns the ID that the cluster had before it became a standby, or 0 if it had none. If the status was
-    /// lost, the ID is derived from the spec and the volumes. A standby must know that it once served: otherwise its
-    /// next archive would continue the old archive, which holds a notice that the cluster is replaced, and that notice
-    /// would stop the cluster.</summary>
+    /// lost, the ID is derived from the spec and the volumes. A standby must know that it once served: otherwise the
+    /// next backup of its log would continue its old archive, which holds a notice that the cluster is replaced, and
+    /// that notice would stop the cluster.</summary>
     internal static ulong RecallSetAside(PlanContext context)
     {
         ulong recorded = context.Observed.Record.SetAside;
@@ -56,8 +57,9 @@ public static class StandbyRules
         if (ofMembers.Any(volume => volume.MarkedFor == inSpec))
             return 0;
 
-        // The members' volumes belong to another cluster than spec.standby.setAside names. They come from a promotion,
-        // which happened after the cluster in the spec was set aside, so the spec has the right ID.
+        // The members' volumes belong to another cluster than spec.standby.setAside names. They come from a promotion
+        // of the standby to a serving cluster, which happened after the cluster in the spec was set aside, so the spec
+        // has the right ID.
         if (ofMembers.Length > 0)
             return inSpec;
 
@@ -67,8 +69,8 @@ public static class StandbyRules
     }
 
     /// <summary>Fences (takes out of use) the volume of a member of the cluster that this standby was before.</summary>
-    /// <returns>Null if the volume belongs to any other cluster. A later rule then rebuilds the lost status from that
-    /// volume.</returns>
+    /// <returns>Null if the volume belongs to any other cluster, or if the status does not record that a cluster was
+    /// set aside. A later rule then rebuilds the lost status from that volume.</returns>
     private static ClusterAction.FenceVolume? SetAsideOwn(PlanContext context, ObservedVolume volume)
     {
         ClusterRecord record = context.Observed.Record;

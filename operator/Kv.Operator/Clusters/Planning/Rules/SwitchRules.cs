@@ -3,9 +3,10 @@ using Kv.Operator.Clusters.Planning.Context;
 
 namespace Kv.Operator.Clusters.Planning.Rules;
 
-/// <summary>Switches a stopped cluster to a volume with restored data. While the new member starts, the record still
-/// describes the old cluster, so ending the recovery is enough to bring the old members back. The old volumes are
-/// fenced and the record is replaced only once the new member serves.</summary>
+/// <summary>Switches a stopped cluster to a volume with restored data. While the new member starts, the KvCluster's
+/// status still describes the old cluster, so ending the recovery is enough to bring the old members back. Only once
+/// the new member serves are the old volumes fenced (taken out of use), and the cluster ID and the members in the
+/// status replaced.</summary>
 internal static class SwitchRules
 {
     /// <summary>The factor by which the restore's deadline grows while the new member's pod shows no problem, because
@@ -47,8 +48,9 @@ internal static class SwitchRules
             : new ClusterAction.Blocked(BlockReason.RestoreFailed, cause);
     }
 
-    /// <summary>Completes the switch after the new member has served: fences the old volumes, puts the restored volume
-    /// into use, and records the new member as the only member.</summary>
+    /// <summary>Completes a restore once the new member, which runs on the volume with the restored data, has answered
+    /// as a working cluster. Each call returns the next step: marking an old member's volume as out of use, marking the
+    /// restored volume as in use, and finally recording the new member as the cluster's only member.</summary>
     public static ClusterAction Clear(PlanContext context, RecoveryRecord recovery)
     {
         if (RecoveryRules.FenceVolume(context, recovery, member => member != recovery.Member) is { } fencing)
@@ -77,6 +79,8 @@ internal static class SwitchRules
     /// <summary>Aborts a restore whose volume is gone, or that has kept a working cluster down beyond the deadline.
     /// Returns null if the restore may go on. The deadline does not apply if the cluster had no quorum, because that
     /// cluster was unavailable anyway.</summary>
+    /// <param name="deadline">How long the restore may take, counted from its start.</param>
+    /// <param name="cause">The sentence for the status that explains a missed deadline.</param>
     public static ClusterAction? GiveUp(PlanContext context, RecoveryRecord recovery, TimeSpan deadline, string cause)
     {
         if (RestoreChecks.VolumeOf(context, recovery) is null)
@@ -129,9 +133,9 @@ internal static class SwitchRules
         if (pod is null)
             return new ClusterAction.CreatePod(recovery.Member, PodStart.Succeed, "", "It has the restored data.");
 
-        // A pod that is ready, makes progress, or runs without a problem on proven settings is kept even if a new pod
-        // would get other settings. A rollout window may open or close during the restore, and that is no reason to
-        // start again.
+        // A pod that is ready, makes progress, or runs without a problem on settings that have worked before is kept
+        // even if a new pod would get other settings. A rollout window may open or close during the restore, and that
+        // is no reason to start again.
         bool isPromising = pod.ReadySince is not null || pod.IsAdvancing ||
             (pod.Problem == PodProblem.None && pod.Template == context.Rollout.Proven?.BuildsAs);
         bool isDead = pod.IsFinished || (!isPromising && pod.Template != context.Rollout.HashFor(pod.Member));

@@ -66,8 +66,9 @@ public static class TemplateRules
     }
 
     /// <summary>Updates the member's record: notes since when the member has been failing, and records its pod's
-    /// template as served once the member has been stable with it. The note of a rollout that the spec no longer asks
-    /// for is dropped, so that the same change would have to begin again.</summary>
+    /// template as the one to fall back to, once the member has been stable with it. If a rollout has given the member
+    /// a template that the spec no longer asks for, the note of that template is dropped, so that the same change would
+    /// have to begin again.</summary>
     internal static MemberRecord Refresh(PlanContext context, MemberContext member, MemberRecord record)
     {
         bool isFailing = IsFailing(context, member);
@@ -105,13 +106,15 @@ public static class TemplateRules
             }
             : null;
 
-    /// <summary>Returns the hash of the template to record as the last with which the healthy member has
-    /// served.</summary>
+    /// <summary>Returns the hash of the template to record as the last with which the healthy member has worked. The
+    /// member returns to that template if a later rollout fails.</summary>
+    /// <param name="template">The template hash of the member's present pod.</param>
+    /// <param name="readyFor">How long that pod has been ready.</param>
     private static string ServedBy(PlanContext context, MemberContext member, string template, TimeSpan readyFor)
     {
         string before = member.Record.Served;
 
-        // A template whose lowered limit the member exceeds does not count as served, even if it was recorded so
+        // A template whose lowered limit the member exceeds does not count as having worked, even if it was recorded so
         // before. The member's memory may fill only after the member has counted as stable.
         if (member.IsUpdated && LoweredLimits.ExceededBy(context, member) is { } exceeded)
             return before == template || before.Length == 0 ? exceeded.Earlier.Hash : before;
@@ -142,8 +145,8 @@ public static class TemplateRules
 
         // A member whose old settings name an object that is gone may retry the new settings early. The usual delay
         // protects members that serve, and this member cannot serve with its old settings. There is no early retry
-        // while an upgrade awaits its snapshot: the new image is held back then, and each new pod would only restart
-        // the timer after which that snapshot is taken at once.
+        // while an upgrade awaits the backup snapshot that must precede it: the new image is held back then, and each
+        // new pod would only restart the timer after which that snapshot is taken at once.
         bool retriesEarly = pod.AwaitsDroppedObject && UpgradeRules.AwaitingSnapshot(context) is null &&
             context.Now - context.Rollout.Failure?.At >= context.Desired.Times.BetweenTriesWithoutWayBack;
         bool mayTry = context.Rollout.MayTry || retriesEarly;
@@ -213,6 +216,7 @@ public static class TemplateRules
 
     /// <summary>Whether the member fails with its old settings so persistently that the new settings are worth a
     /// try.</summary>
+    /// <param name="own">The pod template with the member's old settings.</param>
     private static bool IsStuck(PlanContext context, MemberContext member, ObservedPod pod, PodTemplate own)
     {
         PlanTimeouts times = context.Desired.Times;

@@ -5,7 +5,7 @@ using static Kv.Operator.Clusters.Model.TlsMode;
 
 namespace Kv.Operator.Clusters.Planning.Rules;
 
-/// <summary>Turns TLS on and off and changes its issuer. Each step only changes the record; the pod template follows
+/// <summary>Turns TLS on and off and changes its issuer. Each step only changes status.tls; the pod template follows
 /// from it, and the rolling update does the rest. A change can be reversed at every step.
 /// <code>
 /// Plain ◄─ roll ─► PlainPreferred ◄─ peer URLs ─► TlsPreferred ◄─ roll ─► Tls
@@ -26,7 +26,8 @@ public static class TlsRules
     private static readonly TimeSpan Recheck = TimeSpan.FromSeconds(3);
 
     /// <summary>Records the next step of a change to TLS, or returns null if no step can be taken now. This rule runs
-    /// before the rules that create pods, because the pod template depends on the TLS record.</summary>
+    /// before the rules that create pods, because the pod template depends on the step that status.tls
+    /// records.</summary>
     public static ClusterAction? Advance(PlanContext context) =>
         context.Observed.Record.Tls is { } record && record != context.Desired.TlsOfTemplate
             ? context.Wait("the status to show how the members use TLS")
@@ -60,7 +61,7 @@ public static class TlsRules
         where user.HasTls == (desired.Mode == Plain)
         select user.Name;
 
-    /// <summary>Derives each port's TLS mode from the running pods. This fills the TLS record when the cluster has just
+    /// <summary>Derives each port's TLS mode from the running pods. This fills status.tls when the cluster has just
     /// formed, or when its status was lost.</summary>
     internal static TlsRecord Recall(PlanContext context)
     {
@@ -139,7 +140,7 @@ public static class TlsRules
             : null;
     }
 
-    /// <summary>Returns the wait or problem that keeps a port from refusing one of the two protocols, or null if the
+    /// <summary>Returns the wait or problem that keeps a port from refusing either TLS or plain text, or null if the
     /// port may do so now.</summary>
     private static ClusterAction? BeforeRefusing(PlanContext context, DesiredTls desired, TlsState state, TlsMode next)
     {
@@ -165,6 +166,7 @@ public static class TlsRules
     /// <summary>Waits until no client has used the protocol that is about to be refused for a whole settling period,
     /// and then returns null. A member forgets its clients when it restarts, so each member must have been ready for
     /// the whole period.</summary>
+    /// <param name="hasTls">True if TLS is about to be refused, and false if plain text is.</param>
     private static ClusterAction.Wait? AwaitClients(PlanContext context, bool hasTls)
     {
         TimeSpan period = context.Desired.Times.TrustSettling;

@@ -31,7 +31,8 @@ public static class UpgradeRules
 
     /// <summary>Takes the snapshot before an upgrade at once, even outside the rollout window, if a member cannot pull
     /// its old image and so needs the new image. The snapshot is skipped only if its Job cannot pull the old image
-    /// either. Returns null if no member lacks its image, or if there is only waiting to do.</summary>
+    /// either. Returns null if no member lacks its image, if no upgrade waits for a snapshot, or if there is only
+    /// waiting to do.</summary>
     public static ClusterAction? HurryForMissingImage(PlanContext context)
     {
         MemberContext? stranded = FindStranded(context, context.Desired.Times.ImageMissingFor);
@@ -55,7 +56,8 @@ public static class UpgradeRules
         return AdvanceSnapshot(context, upgrade);
     }
 
-    /// <summary>The upgrade that waits for its snapshot; null if none does.</summary>
+    /// <summary>The version upgrade that waits for the backup snapshot which must precede it; null if none
+    /// does.</summary>
     internal static DesiredUpgrade? AwaitingSnapshot(PlanContext context)
     {
         if (context.Desired.Upgrade is not { TakesSnapshot: true, HasDestination: true } upgrade)
@@ -105,9 +107,9 @@ public static class UpgradeRules
         return hasMemberList && context.Ready.All(member => member is { IsUpdated: true, IsHealthy: true });
     }
 
-    /// <summary>Returns the record of the snapshot for the present upgrade, or null if there is none yet. The record is
-    /// matched by the image that the upgrade starts from, so it stays valid if the target version changes
-    /// halfway.</summary>
+    /// <summary>Returns the status entry of the backup snapshot that precedes the present upgrade, or null if there is
+    /// none yet. The record is matched by the image that the upgrade starts from, so it stays valid if the target
+    /// version changes halfway.</summary>
     private static UpgradeSnapshot? RecordOf(PlanContext context) =>
         context.Observed.Record.UpgradeSnapshot is { } known && known.From == context.Desired.Upgrade!.From
             ? known

@@ -52,8 +52,8 @@ public static class VacancyRules
         return !freesOwnPlace && !hasReplacementStarted && !HasPlace(context);
     }
 
-    /// <summary>Whether the inspection pod must stay, because it tests or proves that a failed member's replacement can
-    /// be scheduled.</summary>
+    /// <summary>Whether a pod that only inspects a joining member's volume must stay, because it tests or proves that a
+    /// failed member's replacement can be scheduled.</summary>
     internal static bool Reserves(PlanContext context, ObservedPod pod) =>
         context.Joiner is { Entry: null } joiner && joiner.Name == pod.Member && MaybeIntact(context).Any();
 
@@ -69,9 +69,9 @@ public static class VacancyRules
         return context.Desired.SpreadsOverNodes && nodes.Length > 0 ? new(nodes, "") { AreFull = true } : null;
     }
 
-    /// <summary>Whether the replacement's inspection pod has run on a usable node, which proves that the replacement
-    /// can be scheduled. A member that is returning may need the same node, so the proof counts only while all members
-    /// that stay are healthy.</summary>
+    /// <summary>Whether the test pod that inspects the volume of a failed member's replacement has run on a usable
+    /// node, which proves that the replacement can be scheduled. A member that is returning may need the same node, so
+    /// the proof counts only while all members that stay are healthy.</summary>
     private static bool HasPlace(PlanContext context)
     {
         if (context.Joiner?.Pod is not { NodeDownSince: null, IsNodeCordoned: false, IsTerminating: false } pod)

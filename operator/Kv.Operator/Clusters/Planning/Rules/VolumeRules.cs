@@ -122,8 +122,8 @@ public static class VolumeRules
             : null;
 
     /// <summary>Deletes the first member's claim if the spec now names another storage class, so that the claim is
-    /// created again in that class. Returns null if the class is right, the volume is marked as having data, or the
-    /// member is up. Call this method only for a cluster that has not formed.</summary>
+    /// created again in that class. Returns null if the class is right, the claim is annotated as holding a cluster's
+    /// data, or the member is up. Call this method only for a cluster that has not formed.</summary>
     internal static ClusterAction? CorrectClass(PlanContext context, MemberContext seed)
     {
         ObservedVolume volume = seed.Volume!;
