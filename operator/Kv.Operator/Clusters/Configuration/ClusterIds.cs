@@ -10,9 +10,9 @@ namespace Kv.Operator.Clusters.Configuration;
 /// which is the KvCluster's UID. An ID therefore proves where a cluster was formed.</summary>
 internal static class ClusterIds
 {
-    // The search for the first member's number tries every number up to the cluster's counter, within these bounds. The
-    // search is needed because that number is not recorded. The lower bound exists because a restored KvCluster may
-    // have lost its counter.
+    // The search for the first member's number tries every number up to the counter status.nextMember, within these
+    // bounds. The search is needed because that number is not recorded. The lower bound exists because a restored
+    // KvCluster may have lost its counter.
     private const int SerialsMin = 64;
     private const int SerialsMax = 1000;
 

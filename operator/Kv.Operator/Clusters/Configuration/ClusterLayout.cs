@@ -30,9 +30,9 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
         private init;
     }
 
-    /// <summary>The layout from which Jobs and the archiver are built. After a failed rollout, this layout has the
-    /// newest settings with which a healthy member serves, so that those pods do not get the settings that have failed.
-    /// In all other cases it is the present layout.</summary>
+    /// <summary>The layout from which Jobs and the archiver (the pod that continuously backs up the cluster's log) are
+    /// built. After a failed rollout, this layout has the newest settings with which a healthy member serves, so that
+    /// those pods do not get the settings that have failed. In all other cases it is the present layout.</summary>
     public ClusterLayout Working
     {
         get
@@ -87,19 +87,22 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
     public bool IsAdopting => Spec.Bootstrap?.FromEtcd is not null && cluster.Status?.Adoption?.AdoptedAt is null;
 
     /// <summary>The snapshot from which the cluster got its first data; null if there is none. The status takes
-    /// precedence, because after the cluster has formed, the spec may lack the source or name one that was never
+    /// precedence, because after the cluster has formed, the spec may name no snapshot, or a snapshot that was never
     /// used.</summary>
     public SnapshotSource? RestoredFrom => cluster.Status?.RestoredFrom ?? Spec.Bootstrap?.FromSnapshot;
 
-    /// <summary>Whether the members are stopped on purpose, or are stopping or starting.</summary>
+    /// <summary>Whether the members are stopped on purpose for a hibernation, or are stopping for it or waking from
+    /// it.</summary>
     public bool IsAsleep => cluster.Status?.Hibernation is { Step: not nameof(HibernationStep.TakingSnapshot) };
 
-    /// <summary>Whether the cluster is a standby, or is being promoted.</summary>
+    /// <summary>Whether the cluster is a standby, which replays the backed-up log of a cluster at another site and
+    /// serves no clients. This stays true while the standby is being promoted to a serving cluster.</summary>
     public bool IsStandby => IsStandbyCluster(cluster);
 
-    /// <summary>Whether this cluster is a promoted standby that still refuses writes, because its second member does
-    /// not vote yet. That is the case if the status lists the problem Sealed without a seal in status.seal, which
-    /// records only the seal of a source.</summary>
+    /// <summary>Whether this cluster is a standby that has taken over from another site but still refuses writes,
+    /// because its second member does not vote yet. That is the case if the status lists the problem Sealed without a
+    /// seal in status.seal, because that field records only the seal (the ban on writes) of a cluster that is handing
+    /// over to its standby.</summary>
     public bool AwaitsSecondMember => cluster.Status?.Seal?.Step is not (SealStep.Sealing or SealStep.Sealed) &&
         cluster.Status?.Problems?.Any(each => each.Reason == nameof(BlockReason.Sealed)) == true;
 
@@ -133,20 +136,22 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
     /// set.</summary>
     public RecoveryRequest? RecoveryRequest => RecoveryRequest.Read(cluster.GetAnnotation(Names.Recover));
 
-    /// <summary>Where the cluster's log is archived; null if the spec asks for no archive, or names no destination for
-    /// it.</summary>
+    /// <summary>Where the archive, the continuous backup of the cluster's log, is stored; null if the spec asks for no
+    /// archive, or names no destination for it.</summary>
     public SnapshotDestination? ArchiveDestination =>
         Spec.Archive is { } archive ? archive.Destination ?? Spec.Snapshots?.Destination : null;
 
-    /// <summary>The owner ID in the cluster's archive, which links the archive's timelines across restores. A cluster
-    /// that has been a standby in between gets a new owner ID. Its retention then spares the timelines of the old
+    /// <summary>The owner ID in the cluster's archive (the continuous backup of its log). The ID links the archive's
+    /// timelines, which are its unbroken runs of log, across restores. A cluster that has been a standby of another
+    /// site in between gets a new owner ID. The deletion of expired backups therefore spares the timelines of the old
     /// owner, and the notice that the old owner was replaced does not stop the cluster.</summary>
     public string ArchiveOwner => cluster.Status?.SetAside is { } id ? $"{Uid}-{id}" : Uid;
 
-    /// <summary>The Secret with the private key for the cluster's own archive.</summary>
+    /// <summary>The Secret with the private key that decrypts the cluster's own archive, which is the continuous backup
+    /// of its log.</summary>
     public string ArchiveIdentitySecret => Spec.Archive?.IdentitySecret ?? IdentitySecret;
 
-    /// <summary>The Secret with the private key for a restore.</summary>
+    /// <summary>The Secret with the private key that decrypts an encrypted backup during a restore.</summary>
     public string IdentitySecret => RestoredFrom?.IdentitySecret ?? $"{Name}-backup-identity";
 
     /// <summary>The destination of the pre-upgrade snapshot; null if none is configured.</summary>
@@ -183,8 +188,8 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
         }
     }
 
-    /// <summary>Returns a layout that builds pods from the given stored settings instead of the spec's. Returns null if
-    /// the settings are missing, cannot be read, or name no image.</summary>
+    /// <summary>Returns a layout that builds pods from the given pod settings, which the status stores as JSON, instead
+    /// of the spec's. Returns null if the settings are missing, cannot be read, or name no image.</summary>
     public ClusterLayout? WithTemplate(string? settings) =>
         MemberSettings.WithTemplate(Spec, settings) is { Image: { } image } spec
             ? new ClusterLayout(cluster, defaults) { Spec = spec, MemberImage = image }
@@ -254,7 +259,8 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
     public static string? MemberOfLog(string claim) =>
         claim.StartsWith(LogVolumeNameOf(""), StringComparison.Ordinal) ? claim[LogVolumeNameOf("").Length..] : null;
 
-    /// <summary>Whether a claim has the name of one of this cluster's members.</summary>
+    /// <summary>Whether a claim is named like the data volume of a member of this cluster:
+    /// data-CLUSTER-NUMBER.</summary>
     public bool IsMemberClaim(string claim)
     {
         string prefix = VolumeNameOf($"{Name}-");

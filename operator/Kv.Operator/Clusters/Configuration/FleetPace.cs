@@ -20,19 +20,23 @@ public sealed class FleetPace(Func<int> countClusters)
     /// <summary>The time within which all objects that are not watched, such as Secrets, are read again.</summary>
     public TimeSpan RereadRound => RereadShare * countClusters();
 
-    /// <summary>Returns the interval at which the operator polls the members and the archiver of a healthy cluster. A
-    /// poll costs CPU time, but no request to the API server.</summary>
+    /// <summary>Returns the interval at which the operator polls a healthy cluster's members, and the pod that backs up
+    /// its log. A poll costs CPU time, but no request to the API server.</summary>
+    /// <param name="usual">The interval for an operator with few clusters, which is also the minimum.</param>
     public TimeSpan BetweenPolls(TimeSpan usual) =>
         Longer(usual, TimeSpan.FromTicks(Math.Min(PollMax.Ticks, PollShare.Ticks * countClusters())));
 
     /// <summary>Returns the interval at which the operator updates a timestamp in the status that advances all the
     /// time, and would otherwise cause a write in every pass.</summary>
+    /// <param name="usual">The interval for an operator with few clusters, which is also the minimum.</param>
     public TimeSpan BetweenReports(TimeSpan usual) => Longer(usual, ReportShare * countClusters());
 
     /// <summary>Returns when to read an object again that the operator does not watch. Each key has its own offset
     /// within <see cref="RereadRound"/>, so that objects that were all read at the operator's start do not keep falling
     /// due at the same time.</summary>
     /// <param name="key">Any stable text from which the offset is derived, such as the cluster's UID.</param>
+    /// <param name="readAt">When the object was last read.</param>
+    /// <param name="usual">The interval for an operator with few clusters, which is also the minimum.</param>
     public DateTimeOffset NextRead(string key, DateTimeOffset readAt, TimeSpan usual)
     {
         TimeSpan round = RereadRound;

@@ -15,10 +15,10 @@ public sealed record ImageRules(string? Named, string? Settled, string Default)
 {
     public bool HasFormed { get; init; }
 
-    /// <summary>The lowest version that the members report.</summary>
+    /// <summary>The lowest etcd version that the members report.</summary>
     public string? MemberVersion { get; init; }
 
-    /// <summary>The lowest storage version that the members report.</summary>
+    /// <summary>The lowest storage version (the version of the database's format) that the members report.</summary>
     public string? DataVersion { get; init; }
 
     /// <summary>Whether the user has disabled the version compatibility checks.</summary>
@@ -33,7 +33,8 @@ public sealed record ImageRules(string? Named, string? Settled, string Default)
     public string? SnapshotDoneFor { get; init; }
 
     /// <summary>The image for the members' pods. It is the requested image, unless the upgrade is refused or still
-    /// waits for its snapshot. In those cases the members keep the last image that ran on all of them.</summary>
+    /// waits for the backup snapshot that must precede it. In those cases the members keep the last image that ran on
+    /// all of them.</summary>
     public string ForMembers => Refusal is null && !AwaitsSnapshot ? Requested : Settled!;
 
     /// <summary>The image for Jobs. It is the last image that ran on all members, if there is one, because a Job must

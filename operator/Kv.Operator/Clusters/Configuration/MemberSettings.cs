@@ -68,7 +68,8 @@ internal static class MemberSettings
         return spec;
     }
 
-    /// <summary>The paths of the fields in which two templates differ, such as <c>spec.pod.flags</c>.</summary>
+    /// <summary>The paths of the fields in which two stored sets of pod settings (JSON) differ, such as
+    /// <c>spec.pod.flags</c>.</summary>
     public static string[] Differences(string one, string other) =>
         [.. Differences("spec", JsonNode.Parse(one), JsonNode.Parse(other), depth: 2)];
 

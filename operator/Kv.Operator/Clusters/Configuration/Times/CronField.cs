@@ -8,6 +8,8 @@ internal readonly record struct CronField(ulong Bits, bool IsAny)
 {
     public bool Has(int value) => (Bits & (1UL << value)) != 0;
 
+    /// <summary>Parses one field of a cron schedule.</summary>
+    /// <param name="what">The field's name for error messages, such as "minute".</param>
     /// <param name="text">Comma-separated items: an asterisk, a value or a range, each with an optional step.</param>
     /// <param name="names">Optional names for the values, starting at <paramref name="minimum"/>.</param>
     /// <exception cref="FormatException">The field is invalid. The message is meant for users.</exception>

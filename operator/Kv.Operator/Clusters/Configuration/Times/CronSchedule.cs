@@ -124,7 +124,8 @@ public sealed class CronSchedule
             yield return new DateTimeOffset(wall, offsets.Min());
     }
 
-    /// <summary>The first local time after the given one that matches the fields.</summary>
+    /// <summary>The first local time after the given one that matches the schedule's five fields; null if there is none
+    /// up to the end of the year <paramref name="yearMax"/>.</summary>
     private DateTime? NextWall(DateTime after, int yearMax)
     {
         DateTime time = new DateTime(after.Year, after.Month, after.Day, after.Hour, after.Minute, 0).AddMinutes(1);

@@ -5,7 +5,8 @@ namespace Kv.Operator.Clusters.Configuration.Times;
 /// <summary>Parses durations such as 90m, 12h, 30d and 4w.</summary>
 public static class DurationText
 {
-    /// <summary>Returns null if the text is not a duration.</summary>
+    /// <summary>Parses a number from 1 to 999,999 that is followed by m, h, d or w. Returns null for any other
+    /// text.</summary>
     public static TimeSpan? Parse(string? text)
     {
         if (string.IsNullOrEmpty(text))
