@@ -13,9 +13,11 @@ internal sealed class AdoptionPreflight(IKubernetesClient client, ClusterLayout 
 {
     private readonly List<(BlockReason Kind, string Text)> _found = [];
 
+    /// <summary>Runs all checks, and returns the problems that keep the adoption from beginning.</summary>
     /// <param name="members">etcd's member list; empty if no member returned it.</param>
     /// <param name="token">An authentication token that etcd has issued to the operator; null if the operator did not
     /// need to log in.</param>
+    /// <param name="reports">One response from each etcd member that the operator has reached.</param>
     public async Task<List<(BlockReason Kind, string Text)>> RunAsync(
         MemberListItem[] members, MemberReport[] reports, string? token, CancellationToken cancellationToken)
     {

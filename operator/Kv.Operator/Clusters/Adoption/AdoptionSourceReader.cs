@@ -122,8 +122,8 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
 
     /// <summary>Asks etcd's leader whether the operator's login has the root role. This separate query is needed
     /// because some etcd versions return their status to any caller.</summary>
-    /// <returns>The error with which the leader denies access; null if it does not, or if no leader is
-    /// reachable.</returns>
+    /// <returns>The error with which the leader denies access; null if it does not, if no leader is reachable, or if
+    /// the leader does not answer this query.</returns>
     private async Task<string?> FindLeaderDenialAsync(QueryResult[] reachable, CancellationToken cancellationToken)
     {
         QueryResult? leader = Array.Find(reachable, each => each.Report!.Answer.LeaderId == each.Report.Answer.Id);
@@ -140,8 +140,9 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
         }
     }
 
-    /// <summary>Chooses the one failed query that is reported; null if no query has failed. A rejected certificate or
-    /// login comes first, because it names a more specific cause than a failed connection does.</summary>
+    /// <summary>Chooses which of the failed queries to the adopted etcd cluster the status reports; null if no query
+    /// has failed. A rejected certificate or login comes first, because it names a more specific cause than a failed
+    /// connection does.</summary>
     private static QueryResult? FailedQueryToReport(QueryResult[] results)
     {
         QueryResult? untrusted = Array.Find(results, each => each.Problem is { IsUntrusted: true });
@@ -151,6 +152,7 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
 
     /// <summary>Finds the problems that the responses of the etcd members show: an endpoint of another cluster, an
     /// unsupported version, no reachable member, or no quorum.</summary>
+    /// <param name="id">The cluster ID that all endpoints are expected to report.</param>
     /// <param name="recordedId">The cluster ID in the KvCluster's status; 0 if none has been recorded yet.</param>
     /// <param name="configured">The results of querying the endpoints in the spec.</param>
     /// <param name="reachable">One response from each original member that responded.</param>
@@ -287,5 +289,8 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
 }
 
 /// <summary>The result of querying an etcd cluster being adopted.</summary>
+/// <param name="Observed">That cluster's ID, and the problems that block the adoption.</param>
+/// <param name="Endpoints">The endpoints of the original etcd members that have responded.</param>
+/// <param name="Reports">The responses of those members.</param>
 internal sealed record SourceObservation(
     ObservedSource Observed, IReadOnlyList<MemberEndpoint> Endpoints, IReadOnlyList<MemberReport> Reports);

@@ -11,7 +11,8 @@ using Kv.Operator.Resources.Networking;
 
 namespace Kv.Operator.Clusters.Adoption;
 
-/// <summary>Reconciles the Services in <c>spec.clientService.aliases</c>. A missing Service is created. An existing
+/// <summary>Reconciles the Services in <c>spec.clientService.aliases</c>, which let clients reach the members under
+/// further names, such as the name of an adopted etcd cluster's Service. A missing Service is created. An existing
 /// Service only gets a new selector, so that it keeps its IP address. Such a Service is never deleted: when the spec
 /// stops listing it, its original selector is restored.</summary>
 internal sealed class ServiceAliases(IKubernetesClient client)
@@ -49,6 +50,8 @@ internal sealed class ServiceAliases(IKubernetesClient client)
 
     /// <summary>Makes the alias Services in the spec select the cluster's members, and releases the Services that the
     /// spec no longer lists.</summary>
+    /// <param name="applied">The operator's memory between passes, in which this method notes the list of aliases that
+    /// it has last applied.</param>
     /// <returns>Whether all aliases lead to the cluster's members.</returns>
     /// <exception cref="BlockedException">A Service cannot be taken over.</exception>
     public async Task<bool> KeepAsync(
