@@ -10,7 +10,8 @@ public sealed class AddressRanges
 
     private AddressRanges(IPNetwork[] networks) => _networks = networks;
 
-    /// <param name="text">Comma-separated CIDR ranges, or <c>none</c>.</param>
+    /// <summary>Parses the value of the operator's flag --adoption-ranges.</summary>
+    /// <param name="text">Comma-separated CIDR ranges, or <c>none</c> to allow no address.</param>
     /// <returns>The parsed ranges. The result is null if the text is empty, which means that every address is
     /// allowed.</returns>
     /// <exception cref="FormatException">A range is not in CIDR notation.</exception>

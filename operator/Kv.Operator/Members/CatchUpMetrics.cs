@@ -21,6 +21,7 @@ public sealed record CatchUpMetrics
 
     public long StoreBytes { get; init; }
 
+    /// <summary>Reads the catch-up metrics from a member's metrics page.</summary>
     /// <param name="page">The member's /metrics page, in Prometheus's text format.</param>
     public static CatchUpMetrics Parse(string page) => new()
     {

@@ -6,7 +6,7 @@ namespace Kv.Operator.Members;
 
 /// <summary>Describes why the operator got no response from a member. The same problem must always give the same text,
 /// because each change of the text rewrites the status and starts another reconcile.</summary>
-/// <param name="Reason">The reason of the status condition.</param>
+/// <param name="Reason">One of this type's constants, which a status condition gives as its reason.</param>
 /// <param name="Text">The cause and what to check, in whole sentences.</param>
 public sealed record ConnectionFailure(string Reason, string Text)
 {

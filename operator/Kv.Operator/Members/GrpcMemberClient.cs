@@ -208,7 +208,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
 
     // Checks that the operator's user has the root role, by a call that only root may make. Any user may query a
     // member's status, so a missing role would otherwise show only when a repair depends on it. Returns the member's
-    // error if it denies access, and null otherwise.
+    // error if it denies access, and null if the call succeeds or fails for another reason.
     private async Task<string?> CheckRootAsync(MemberEndpoint member, CancellationToken cancellationToken)
     {
         try

@@ -40,15 +40,16 @@ public interface IMemberClient
 
     Task MoveLeaderAsync(MemberEndpoint leader, ulong to, CancellationToken cancellationToken);
 
-    /// <summary>Compacts the history up to the current revision.</summary>
+    /// <summary>Compacts the history of the keys up to the current revision.</summary>
     Task CompactAsync(MemberEndpoint member, CancellationToken cancellationToken);
 
     Task DefragmentAsync(MemberEndpoint member, CancellationToken cancellationToken);
 
     Task DisarmAsync(MemberEndpoint member, ObservedAlarm alarm, CancellationToken cancellationToken);
 
-    /// <summary>Sets or lifts the seal with this ID. A seal makes the cluster refuse all writes. It is safe to repeat
-    /// either call.</summary>
+    /// <summary>Sets or lifts the seal with this ID. A seal makes the cluster refuse all writes, so that only one of
+    /// two sites takes writes during a switchover. It is safe to repeat either call.</summary>
+    /// <param name="isSealed">True to set the seal, and false to lift it.</param>
     Task SealAsync(MemberEndpoint member, string id, bool isSealed, CancellationToken cancellationToken);
 }
 

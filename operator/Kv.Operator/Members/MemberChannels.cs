@@ -225,12 +225,14 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
 
     /// <summary>Builds the operator's client certificate with its intermediate CAs, which may be in the certificate's
     /// own file or in the CA bundle.</summary>
+    /// <param name="trust">The CA bundle, the client certificate and its key, in PEM.</param>
     private static SslStreamCertificateContext IdentityOf(TlsCredentials trust) =>
         CertificateContexts.FromPem(trust.Certificate, trust.Key, furtherIssuers: trust.Authorities);
 
     private sealed record ParsedCredentials(TrustAnchors Anchors, SslStreamCertificateContext? Identity);
 
-    /// <summary>The channel and the HttpClient share one handler, which the HttpClient disposes.</summary>
+    /// <summary>The cached gRPC channel and HttpClient for one member. They share one handler, which the HttpClient
+    /// disposes.</summary>
     private sealed class Entry(ClientChannel channel, HttpClient http) : IDisposable
     {
         private long _usedAt;

@@ -11,6 +11,7 @@ internal static class MemberDescriptions
 {
     private const int ComparedMax = 16;
 
+    /// <summary>Builds the report about one member from its responses.</summary>
     /// <param name="members">The cluster's member list as this member returned it; null if the member could not return
     /// one.</param>
     public static MemberReport ToReport(string name, MemberDescription state, IReadOnlyList<MemberListItem>? members)

@@ -2,6 +2,9 @@ namespace Kv.Operator.Members;
 
 /// <summary>How to reach a member. The operator connects to the pod's IP address, so it does not wait for DNS, and
 /// verifies the certificate against the host name.</summary>
+/// <param name="Member">The member's name.</param>
+/// <param name="Address">The URL to connect to.</param>
+/// <param name="Host">The host name for which the member's certificate must be valid.</param>
 public sealed record MemberEndpoint(string Member, Uri Address, string Host)
 {
     /// <summary>The CA bundle and client certificate; null without TLS.</summary>

@@ -20,8 +20,8 @@ public sealed class MemberLogin(string user, string password)
     /// login.</summary>
     public (string User, string Password)? LastAccepted => _accepted?.ToValueTuple();
 
-    /// <summary>Other users and passwords, which are tried in order if the cluster rejects
-    /// <see cref="Credentials"/>.</summary>
+    /// <summary>Other users and passwords, which are tried in order if the cluster rejects <see cref="Credentials"/>,
+    /// as it may while a password is being changed.</summary>
     public IReadOnlyList<(string User, string Password)> Spares { get; set; } = [];
 
     /// <summary>The authentication token from the last login. It is null before the first login, and after
@@ -42,8 +42,8 @@ public sealed class MemberLogin(string user, string password)
 
     /// <summary>Logs in to get a new token. If the password is rejected, the method tries each of the
     /// <see cref="Spares"/>.</summary>
-    /// <returns>The new token. While a rollout changes the kind of token that the members issue, only some members
-    /// accept it.</returns>
+    /// <returns>The new token; null if authentication is off. While a rollout changes the kind of token that the
+    /// members issue, only some members accept it.</returns>
     /// <exception cref="RpcException">The login failed.</exception>
     public async Task<string?> RenewAsync(MemberChannels channels, MemberEndpoint member, CallOptions options)
     {

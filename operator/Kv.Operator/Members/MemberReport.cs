@@ -4,7 +4,8 @@ namespace Kv.Operator.Members;
 
 /// <summary>The result of querying one member.</summary>
 /// <param name="Answer">The member's own state.</param>
-/// <param name="Members">The member list from a linearizable read; null if that read failed.</param>
+/// <param name="Members">The member list from a linearizable read; null if that read failed, or if the member is a
+/// learner, which cannot serve it.</param>
 /// <param name="HasAlarms">Whether the member reports active alarms.</param>
 public sealed record MemberReport(ObservedMemberStatus Answer, IReadOnlyList<MemberListItem>? Members, bool HasAlarms)
 {

@@ -14,6 +14,7 @@ internal static class ExitPhrases
     private static readonly string[] DataErrors =
         ["checksum", "is corrupt", "damaged", "data is missing", "remove this member"];
 
+    /// <summary>Guesses why a member's process has exited.</summary>
     /// <param name="message">The end of the member's log.</param>
     /// <param name="error">The error with which the member's process exited by itself; empty if the process was
     /// killed.</param>

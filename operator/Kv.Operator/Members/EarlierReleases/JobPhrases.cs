@@ -14,6 +14,7 @@ internal static partial class JobPhrases
     /// a new snapshot if the file is missing.</summary>
     public static string[] VerifyCommand(string url) => ["snapshot", "take", NoEndpoints, $"--to={url}"];
 
+    /// <summary>Derives the reason for a Job's failure from the text of its error.</summary>
     /// <param name="arguments">The arguments of the kv-node command that has failed.</param>
     public static JobFailure ReasonOf(string error, IList<string> arguments)
     {
@@ -28,8 +29,8 @@ internal static partial class JobPhrases
         return soughtMembers && arguments.Contains(NoEndpoints) ? JobFailure.FileMissing : JobFailure.Other;
     }
 
-    /// <summary>Returns the owner named in an error which says that the snapshot file already exists and belongs to
-    /// another owner. Returns null for any other error.</summary>
+    /// <summary>Returns the owner ID named in a snapshot Job's error which says that the snapshot file already exists
+    /// and belongs to another owner. Returns null for any other error.</summary>
     public static string? OwnerIn(string error) =>
         ForeignOwner().Match(error) is { Success: true } match ? match.Groups[1].Value : null;
 

@@ -26,6 +26,7 @@ internal static partial class StatusHeaders
     private static readonly string[] Names =
         [Release, Clients, Writes, LastEntry, Checked, Repaired, Damaged, Hashes, Quotas, Seals.Header, Preferred];
 
+    /// <summary>Asks a member for its state with the call Maintenance.Status and its extra headers.</summary>
     /// <returns>The member's description. It lacks the cluster's version, which the Status call does not
     /// report.</returns>
     public static async Task<MemberDescription> DescribeAsync(CallInvoker member, CallOptions options)
