@@ -31,8 +31,8 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
     public string Place =>
         (Context is null ? "" : $" --context={Context}") + (Namespace is null ? "" : $" -n {Namespace}");
 
-    /// <summary>The global flags, quoted for a shell. Of a repeated flag only the last is kept, because kubectl also
-    /// uses only the last.</summary>
+    /// <summary>The global flags, quoted for a shell. If a flag is repeated, only its last value is kept, because
+    /// kubectl also uses only the last one.</summary>
     public IEnumerable<string> QuotedFlags =>
         Flags.GroupBy(flag => flag.Split('=')[0]).Select(repeated => Quote(repeated.Last()));
 
