@@ -18,6 +18,11 @@ internal static class SettingsBinder
     // etcd commits every 100 ms. Each commit rewrites the same few branch and meta pages, so rarer commits write about
     // a third less to the database file. The WAL has every write before it is acknowledged, whatever this interval is.
     private static readonly TimeSpan DefaultBatchInterval = TimeSpan.FromMilliseconds(500);
+
+    // A large batch gains little from waiting that long. The quota also sees only committed rows, so a busy member
+    // would pass its quota by half a second of writes. An interval that a user has set applies without this exception.
+    private const long DefaultEarlyCommitBytes = 256 * 1024;
+
     private static readonly TimeSpan DefaultTokenLifetime = TimeSpan.FromMinutes(5);
 
     // The revision is sampled ten times per retention, and a timer needs at least a millisecond.
@@ -133,6 +138,7 @@ internal static class SettingsBinder
             QuotaBytes = quota == 0 ? DefaultQuotaBytes : quota < 0 ? null : quota,
             DefragThresholdBytes = (long)settings.Count("bootstrap-defrag-threshold-megabytes") << 20,
             BatchInterval = interval <= TimeSpan.Zero ? DefaultBatchInterval : interval,
+            EarlyCommitBytes = interval <= TimeSpan.Zero ? DefaultEarlyCommitBytes : long.MaxValue,
             BatchOperationsMax = operations == 0 ? DefaultBatchOperations : operations,
             IsSyncSkipped = settings.Switch("unsafe-no-fsync"),
         };

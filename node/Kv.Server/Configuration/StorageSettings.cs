@@ -32,6 +32,9 @@ public sealed record StorageSettings
 
     public required TimeSpan BatchInterval { get; init; }
 
+    /// <summary>The size from which a batch does not wait for the end of the interval.</summary>
+    public long EarlyCommitBytes { get; init; } = long.MaxValue;
+
     public required int BatchOperationsMax { get; init; }
 
     /// <summary>Skips fsync. For tests only, because a crash can then lose acknowledged writes.</summary>

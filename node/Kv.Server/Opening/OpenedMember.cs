@@ -87,6 +87,7 @@ internal sealed class OpenedMember : IDisposable
                 CacheBytes = HeapLimit.Bytes / 4 * 3, // the rest is for the key index
             },
             BatchInterval = storage.BatchInterval,
+            EarlyCommitBytes = storage.EarlyCommitBytes,
             BatchOperationsMax = storage.BatchOperationsMax,
         };
         Backend backend = new StartupDefragmentation(disk, storage.DefragThresholdBytes, diagnostics)

@@ -143,11 +143,12 @@ public sealed class Backend : IBucketReader, IDisposable
             WaitForRoom();
     }
 
-    /// <summary>Seals the batch if the batch interval has passed. Call between entries, several times per interval.
-    /// <paramref name="now"/> is measured from an arbitrary origin.</summary>
+    /// <summary>Seals the batch if it is large, or if the batch interval has passed. Call between entries, several
+    /// times per interval. <paramref name="now"/> is measured from an arbitrary origin.</summary>
     public void Tick(TimeSpan now)
     {
-        bool isDue = _isCommitWanted || now - _lastSeal >= _options.BatchInterval;
+        bool isLarge = _active.Bytes >= _options.EarlyCommitBytes;
+        bool isDue = _isCommitWanted || isLarge || now - _lastSeal >= _options.BatchInterval;
         if (!isDue || _view.Batches.Length > SealedMax || !HasWork())
             return;
 

@@ -14,6 +14,9 @@ public sealed record BackendOptions
     /// <summary>How long a batch collects changes before it is committed.</summary>
     public TimeSpan BatchInterval { get; init; } = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>A batch with this many bytes is committed at the next tick, without waiting for the interval.</summary>
+    public long EarlyCommitBytes { get; init; } = long.MaxValue;
+
     /// <summary>A batch with this many operations is committed immediately.</summary>
     public int BatchOperationsMax { get; init; } = 10_000;
 

@@ -21,6 +21,7 @@ public sealed class ConfigurationReaderTests
         Assert.Equal("default.etcd/member/wal", configuration.Storage.Files.Log);
         Assert.Equal(2L << 30, configuration.Storage.QuotaBytes);
         Assert.Equal(TimeSpan.FromMilliseconds(500), configuration.Storage.BatchInterval);
+        Assert.Equal(256 * 1024, configuration.Storage.EarlyCommitBytes);
         Assert.Equal(10_000, configuration.Storage.BatchOperationsMax);
         Assert.Equal(10, configuration.Timing.ElectionTicks);
         Assert.Equal(TimeSpan.FromSeconds(7), configuration.Timing.RequestTimeout);

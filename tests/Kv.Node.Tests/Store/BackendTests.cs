@@ -40,6 +40,21 @@ public sealed class BackendTests
         }
     }
 
+    [Theory]
+    [InlineData(999, 0)]
+    [InlineData(1000, 1)]
+    public void A_large_batch_does_not_wait_for_the_batch_interval(int bytes, int commits)
+    {
+        using SimulatedDisk disk = StoreHarness.MakeDisk(seed: 1);
+        var lane = new ManualLane();
+        using var backend = Backend.Open(disk, StoreHarness.Path, new() { CommitLane = lane, EarlyCommitBytes = 1000 });
+        backend.Put(StoreBucket.Meta, "k"u8, new byte[bytes - 1]);
+
+        backend.Tick(TimeSpan.FromMilliseconds(1));
+
+        Assert.Equal(commits, lane.Count);
+    }
+
     [Fact]
     public void A_batch_is_committed_after_the_batch_interval()
     {
