@@ -25,6 +25,9 @@ internal static class HeapLimit
     private static long _containerBytes;
     private static bool _isRuntimeBehind;
 
+    // The log does not exist yet when Start finds these, so the first Update reports them.
+    private static (string Name, string Value)[] _unreportedVariables = [];
+
     public static long Bytes => Volatile.Read(ref _bytes);
 
     /// <summary>Call it once, when the server starts.</summary>
@@ -32,7 +35,9 @@ internal static class HeapLimit
     {
         long bytes = Bytes;
         bool isLimited = ReadSetting(HardLimit) > 0;
-        _container = IsSetByUser() ? null : new ContainerLimit();
+        var variables = new HeapVariables(Environment.GetEnvironmentVariables());
+        _container = variables.SetsLimit ? null : new ContainerLimit();
+        _unreportedVariables = [.. variables.Ignored];
 
         // The container's limit as the runtime saw it at the start. It is not read again here, because it may have
         // changed since, or be unreadable for the moment.
@@ -64,6 +69,10 @@ internal static class HeapLimit
     /// <summary>Reads the container's limit again. Call it from one thread.</summary>
     public static void Update(ILogger log)
     {
+        foreach ((string name, string value) in _unreportedVariables)
+            MemoryLog.IgnoredVariable(log, name, value, Bytes);
+        _unreportedVariables = [];
+
         if (_container?.Read() is { } containerBytes && Math.Abs(containerBytes - _containerBytes) >= StepBytes)
         {
             (long wanted, long possible) = (containerBytes / 4 * 3, ReadSetting("GCRegionRange") / AddressSpacePart);
@@ -82,12 +91,6 @@ internal static class HeapLimit
         if (_isRuntimeBehind)
             _isRuntimeBehind = !TrySetRuntime(HeapReserve.EndOf(Bytes));
     }
-
-    // The limit has variants that end in Percent, SOH and so on. The runtime ignores a value of zero.
-    private static bool IsSetByUser() => Environment.GetEnvironmentVariables().Keys.Cast<string>().Any(
-        name => (name.StartsWith($"DOTNET_{HardLimit}", StringComparison.Ordinal)
-                || name == "DOTNET_GCTotalPhysicalMemory")
-            && Environment.GetEnvironmentVariable(name).AsSpan().ContainsAnyExcept('0', 'x'));
 
     private static long ReadSetting(string name) =>
         GC.GetConfigurationVariables().GetValueOrDefault(name) as long? ?? 0;

@@ -12,6 +12,11 @@ internal static partial class MemoryLog
 
     [LoggerMessage(
         LogLevel.Warning,
+        "ignored a limit for the heap that is not a hexadecimal number; for example, 0x10000000 means 256 MiB")]
+    public static partial void IgnoredVariable(ILogger log, string variable, string value, long heapLimitBytes);
+
+    [LoggerMessage(
+        LogLevel.Warning,
         "memory is nearly full, so writes are rejected; delete keys and compact, or raise the memory limit")]
     public static partial void NearlyFull(ILogger log, long heapLimitBytes, long heapUsedBytes);
 
