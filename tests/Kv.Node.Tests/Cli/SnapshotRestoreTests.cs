@@ -161,6 +161,17 @@ public sealed class SnapshotRestoreTests
     }
 
     [Fact]
+    public void A_bump_beyond_the_highest_revision_is_an_error()
+    {
+        using TempDirectory directory = Fixture.Decompress("3.7.1-snapshot.db");
+
+        string error =
+            Failure(directory, directory["3.7.1-snapshot.db"], $"--bump-revision={long.MaxValue}", "--mark-compacted");
+
+        Assert.Contains($"Error: --bump-revision {long.MaxValue} is too large", error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Invalid_arguments_are_rejected_before_anything_is_written()
     {
         using TempDirectory directory = Fixture.Decompress("3.7.1-snapshot.db");

@@ -61,7 +61,7 @@ internal sealed class MemberWriter(IDisk disk, RestoreOptions options, MemberSta
         if (options.MinRevision > highest)
             RestoredRevision.Raise(write, options.MinRevision);
         else if (options.BumpRevision > 0)
-            RestoredRevision.Raise(write, checked(highest + options.BumpRevision));
+            RestoredRevision.Raise(write, RestoredRevision.Bump(highest, options.BumpRevision));
         options.Root?.AddTo(pages, write, ClusterId);
         write.Commit();
     }

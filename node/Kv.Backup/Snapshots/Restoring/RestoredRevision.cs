@@ -29,6 +29,13 @@ public static class RestoredRevision
 
     public static long Read(PageFile pages) => ReadLast(pages).Main;
 
+    /// <exception cref="CommandFailedException">The sum is too large for a revision.</exception>
+    public static long Bump(long revision, long bump) => bump <= long.MaxValue - revision
+        ? revision + bump
+        : throw new CommandFailedException(
+            $"--bump-revision {bump} is too large, because the snapshot's revision {revision} plus that number " +
+            "does not fit into 63 bits");
+
     /// <summary>Writes an empty row at a revision above the current one, as etcdutl does. The node completes the
     /// compaction when it starts.</summary>
     public static void Raise(WriteTransaction write, long revision)
