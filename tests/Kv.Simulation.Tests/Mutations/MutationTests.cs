@@ -25,7 +25,7 @@ public sealed class MutationTests
         });
     }
 
-    private static IEnumerable<string> ReadTextBeforeEachHunk(string[] patchLines)
+    private static string[] ReadTextBeforeEachHunk(string[] patchLines)
     {
         // The first two lines name the file, and each hunk begins with a line that gives its place.
         IEnumerable<string> linesBefore = patchLines.Skip(3).Where(line => line[0] != '+')
