@@ -13,12 +13,13 @@ public static class LogCreation
     /// <summary>Deletes the WAL of an interrupted first start, and keeps its directory.</summary>
     public static void Discard(IDisk disk, string directory)
     {
-        // Delete in reverse order: a segment's backup is removed before the segment, and a crash leaves no gap.
-        foreach (string name in disk.List(directory).Reverse())
+        // The copies of segments go first. If a crash left only a copy, the directory would look like one in which an
+        // administrator has saved a damaged WAL, and no new WAL could be created there. The segments then go from the
+        // last to the first, so that a crash leaves no gap between them.
+        string[] names = [.. disk.List(directory)];
+        IEnumerable<string> copies = names.Where(static name => !IsSegment(name) && IsSegment(OriginalOf(name)));
+        foreach (string name in copies.Concat(Enumerable.Reverse(names).Where(IsSegment)))
         {
-            string plain = name.Replace(SegmentName.AsideSuffix, "", StringComparison.Ordinal);
-            if (!SegmentName.TryParse(plain.Replace(LogRecovery.BackupSuffix, "", StringComparison.Ordinal), out _))
-                continue;
             disk.DeleteFile(Path.Combine(directory, name));
             disk.SyncDirectory(directory);
         }
@@ -50,6 +51,13 @@ public static class LogCreation
         disk.SyncAncestor(Path.GetDirectoryName(directory)!);
         segments.Add(name, disk.Open(path, FileAccessMode.ReadWrite));
     }
+
+    private static bool IsSegment(string name) => SegmentName.TryParse(name, out _);
+
+    // Returns the name that a file had before it was set aside or saved as a backup.
+    private static string OriginalOf(string name) => name
+        .Replace(SegmentName.AsideSuffix, "", StringComparison.Ordinal)
+        .Replace(LogRecovery.BackupSuffix, "", StringComparison.Ordinal);
 
     private static void Write(IDisk disk, string path, ReadOnlySpan<byte> head, long segmentBytes)
     {

@@ -53,6 +53,31 @@ public sealed class BootTests
         }
     }
 
+    /// <summary>A member can rewrite its WAL before it has received any entry. The old segment then lies beside the new
+    /// one, and the next start discards both.</summary>
+    [Fact]
+    public void Discarding_a_rewritten_empty_WAL_survives_a_crash_at_any_point()
+    {
+        for (int change = 1; change < 12; change++)
+        {
+            using var disk = new SimulatedDisk(new Random(change));
+            Start(disk, founders: 0).Dispose();
+            string first = $"{Files.Log}/{new SegmentName(Sequence: 0, FirstIndex: 0)}";
+            disk.Rename(first, $"{Files.Log}/{new SegmentName(Sequence: 2, FirstIndex: 0)}");
+            disk.Open(first + SegmentName.AsideSuffix, FileAccessMode.Create).Dispose();
+            disk.SyncDirectory(Files.Log);
+
+            disk.CrashAtOperation = disk.OperationCount + change;
+            _ = Record.Exception(() => Start(disk, founders: 0).Dispose());
+            Assert.True(disk.IsOff);
+            disk.Crash();
+            disk.CrashAtOperation = null;
+
+            using SteppedMember member = Start(disk, founders: 0);
+            Assert.DoesNotContain(disk.List(Files.Log), name => name.EndsWith(".broken", StringComparison.Ordinal));
+        }
+    }
+
     [Fact]
     public void An_empty_WAL_with_a_used_page_file_is_reported_as_lost()
     {
