@@ -25,7 +25,6 @@ public static class FollowUps
 {
     // The most that a thread does for others before it returns to its own work.
     private const int StepsMax = 8;
-    private const int PoolBacklogMax = 2;
     private const string PollingThreadName = ".NET Sockets";
 
     [ThreadStatic]
@@ -38,6 +37,10 @@ public static class FollowUps
     public static bool IsCollecting => _steps is { IsOpen: true, IsRunning: false, IsFull: false };
 
     public static bool IsPoolBusy => ThreadPool.PendingWorkItemCount > PoolBacklogMax;
+
+    /// <summary>Only tests change this limit, because their framework fills the thread pool at random moments.
+    /// </summary>
+    internal static long PoolBacklogMax { get; set; } = 2;
 
     /// <summary>Call it before anything that waits for a disk or for another thread. A follow-up that waited would hold
     /// up the lane whose thread it has borrowed, and the thread that polls the sockets would hold up all connections.

@@ -4,12 +4,29 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Threads;
 
-/// <summary>These tests run alone, because other tests would give the thread pool a backlog.</summary>
+/// <summary>These tests run alone, because they make the whole process ignore a backlog of the thread pool.
+/// </summary>
 [CollectionDefinition(nameof(FollowUpTests), DisableParallelization = true)]
 [Collection(nameof(FollowUpTests))]
-public sealed class FollowUpTests
+public sealed class FollowUpTests : IDisposable
 {
     private readonly List<string> _done = [];
+    private readonly long _usualBacklogMax = FollowUps.PoolBacklogMax;
+
+    public FollowUpTests() => FollowUps.PoolBacklogMax = long.MaxValue;
+
+    public void Dispose() => FollowUps.PoolBacklogMax = _usualBacklogMax;
+
+    [Fact]
+    public void Work_is_handed_over_while_the_thread_pool_has_a_backlog()
+    {
+        FollowUps.PoolBacklogMax = -1;
+
+        using (FollowUps.Collect())
+            FollowUps.Add(new Work(this, "it"));
+
+        Assert.Equal(["handed over it"], _done);
+    }
 
     [Fact]
     public void Work_runs_once_at_the_end_of_the_outermost_scope_and_is_handed_over_elsewhere()
