@@ -3,7 +3,7 @@
 #
 #   tests/Kv.Benchmarks/draw-chart.sh > docs/images/performance.svg
 #
-# The chart has only rows that are medians of several runs, and it includes those in which etcd is better.
+# The chart also includes the rows in which etcd is better.
 set -euo pipefail
 
 # Each line is a heading, or a row of the page and the label that the chart gives it.
@@ -11,11 +11,11 @@ rows='Higher is better
 Small puts of one key a second|Small puts a second
 Small linearizable ranges of one key a second|Small reads a second
 Lower is better
-Cores at 1000 nodes, on an aged store|CPU behind 1,000 Kubernetes nodes
-Largest heap at that size, MB|Heap at that load
-p99 of writes at that size, ms|p99 of writes at that load
+Cores of all members at 1000 nodes|CPU behind 1,000 Kubernetes nodes
+Largest heap at 1000 nodes, MB|Heap at that load
+p99 of writes at 1000 nodes, ms|p99 of writes at that load
 Pause of writes when the leader is killed, ms|Pause when the leader is killed
-Disk writes of a member at that size, MB/s|Disk writes at 1,000 nodes
+Disk writes of a member at 1000 nodes, MB/s|Disk writes at 1,000 nodes
 Resident memory when idle, MiB|Resident memory when idle
 CPU for a new connection with a certificate, ms|CPU for a new TLS connection'
 

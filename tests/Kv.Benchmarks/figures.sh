@@ -4,7 +4,7 @@
 #
 #   KV_ETCD=/path/to/etcd tests/Kv.Benchmarks/figures.sh [PART...]
 #
-# Parts:    cluster, ordinary, cold, large, background, same, carried, aged (all)
+# Parts:    cluster, ordinary, cold, large, background, distant, same, carried, aged (all)
 # Settings: PAIRS (3), and those of measure.sh, nodes-carried.sh and compare-aged.sh. AGED names some scenarios of the last.
 set -euo pipefail
 
@@ -19,14 +19,15 @@ part_cluster() { WARMUP=15000 REQUESTS=60000 "$here/compare-cluster.sh" put rang
 part_ordinary() { "$here/compare-ordinary.sh" writes keys renewals watchers reconnect rest; }
 part_cold() { "$here/compare-ordinary.sh" cold; }
 part_large() { "$here/compare-limits.sh" ranges values; }
-part_background() { "$here/compare-background.sh" snapshot logins; }
-part_same() { "$here/nodes-carried.sh" idle same disk; }
+part_background() { "$here/compare-background.sh" snapshot logins counters; }
+part_distant() { SECONDS_EACH=3 "$here/compare-distant.sh" follower_read; }
+part_same() { "$here/nodes-carried.sh" idle same larger disk; }
 part_carried() { "$here/nodes-carried.sh" pods9; }
 part_aged() { PAIRS=1 "$here/compare-aged.sh" ${AGED:-}; }
 
 parts=("$@")
 chosen=$#
-[ $# -gt 0 ] || parts=(cluster ordinary cold large background same carried aged)
+[ $# -gt 0 ] || parts=(cluster ordinary cold large background distant same carried aged)
 for part in "${parts[@]}"; do "part_$part" | tee -a "$data/all" >&2 || missing=1; done
 
 row() { # scenario, metric, divisor, label, "alone" if etcd has no such work
@@ -44,14 +45,21 @@ row() { # scenario, metric, divisor, label, "alone" if etcd has no such work
 
 echo "| Measure | kv-node | $(etcd_name) | Ratio |"
 echo "|---|---|---|---|"
-row pods9 nodes 1 "Kubernetes nodes carried, on an aged store"
-row pods9 compaction_write_p99_ms 1 "p99 of writes during a compaction at the size that each carries, ms"
-row same members_millicores 1000 "Cores at ${SAME:-1000} nodes"
-row same heap_mb 1 "Largest heap at that size, MB"
-row same write_p99_ms 1 "p99 of writes at that size, ms"
-row same list_write_p99_ms 1 "The same during a full list, ms"
-row same compaction_write_p99_ms 1 "The same during a compaction, ms"
-row disk disk_kb_per_second 1000 "Disk writes of a member at that size, MB/s"
+rows_at_size() { # scenario, nodes
+    row "$1" members_millicores 1000 "Cores of all members at $2 nodes"
+    row "$1" leader_millicores 1000 "Cores of the leader at $2 nodes"
+    row "$1" heap_mb 1 "Largest heap at $2 nodes, MB"
+    row "$1" write_p99_ms 1 "p99 of writes at $2 nodes, ms"
+    row "$1" quiet_write_p99_ms 1 "The same without a list or compaction, ms"
+    row "$1" list_write_p99_ms 1 "The same during a full list, ms"
+    row "$1" compaction_write_p99_ms 1 "The same during a compaction, ms"
+    row "$1" compaction_seconds 1 "Length of that compaction, s"
+}
+
+rows_at_size same "${SAME:-1000}"
+rows_at_size larger "${LARGER:-3000}"
+row pods9 nodes 1 "Kubernetes nodes carried"
+row disk disk_kb_per_second 1000 "Disk writes of a member at ${SAME:-1000} nodes, MB/s"
 row disk disk_iops 1 "The same in I/Os a second"
 row disk compaction_disk_iops 1 "The same during a compaction"
 row writes cpu_us 1000 "CPU for a write at 170 small writes a second, ms"
@@ -77,6 +85,8 @@ row logins p99_alone_us 1000 "p99 of 500 puts a second, ms"
 row snapshot p99_us 1000 "The same during a snapshot, ms"
 row logins p99_us 1000 "The same beside 50 logins a second, ms"
 row logins granted_per_second 1 "Logins granted a second meanwhile"
+row counters longest_read_us 1000 "The longest read while 3 million revisions of 300 keys are compacted, ms"
+row follower_read p50_us 1000 "A linearizable read at a follower, with a round trip of 10 ms between the members, ms"
 row start ms 1000 "A start after a kill, s"
 row backup ms 1000 "A backup, which only kv-node verifies, s"
 row join ms 1000 "A new member votes, s"
