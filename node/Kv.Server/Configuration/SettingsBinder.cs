@@ -125,6 +125,7 @@ internal static class SettingsBinder
         string walDirectory = UserFile.Clean(settings.Text("wal-dir"));
         long quota = settings.Integer("quota-backend-bytes");
         var interval = settings.Duration("backend-batch-interval");
+        bool isIntervalSet = interval > TimeSpan.Zero;
         int operations = settings.Count("backend-batch-limit");
         return new StorageSettings
         {
@@ -137,8 +138,8 @@ internal static class SettingsBinder
             LogFilesMax = NullIfZero(settings.Count("max-wals")),
             QuotaBytes = quota == 0 ? DefaultQuotaBytes : quota < 0 ? null : quota,
             DefragThresholdBytes = (long)settings.Count("bootstrap-defrag-threshold-megabytes") << 20,
-            BatchInterval = interval <= TimeSpan.Zero ? DefaultBatchInterval : interval,
-            EarlyCommitBytes = interval <= TimeSpan.Zero ? DefaultEarlyCommitBytes : long.MaxValue,
+            BatchInterval = isIntervalSet ? interval : DefaultBatchInterval,
+            EarlyCommitBytes = isIntervalSet ? long.MaxValue : DefaultEarlyCommitBytes,
             BatchOperationsMax = operations == 0 ? DefaultBatchOperations : operations,
             IsSyncSkipped = settings.Switch("unsafe-no-fsync"),
         };
