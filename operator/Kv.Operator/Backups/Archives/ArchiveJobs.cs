@@ -27,7 +27,8 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
 
     private readonly FolderJobs _jobs = new(client, clock);
 
-    /// <summary>Starts or follows the trial restore if one is due, and returns the condition ArchiveVerified.</summary>
+    /// <summary>Starts or follows the trial restore if one is due, and returns the condition ArchiveVerified. The trial
+    /// restore is a Job that checks the cluster's archive (the continuous backup of its log) by replaying it.</summary>
     /// <param name="status">The archive's status, which this method updates with the trial's progress and
     /// result.</param>
     /// <param name="keys">The archive's destination with its public keys, and the keys with which the trial could
@@ -37,6 +38,9 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
     public async Task<FolderStep> VerifyAsync(
         ClusterLayout layout, KvArchiveStatus status, ArchiveKeys keys, bool mayRun, CancellationToken token)
     {
+        // Without spec.archive.verifyEvery, no trial runs. The settings hash below includes Secret.Held, which lists
+        // the public keys for which the cluster's Secret has a private key. If the hash changes, a running trial is
+        // canceled, and the last result no longer counts.
         if (DurationText.Parse(layout.Spec.Archive!.VerifyEvery) is not { } every)
             return new FolderStep(null);
         var last = StoredTrialRestore.Read(layout.Cluster);
@@ -69,6 +73,12 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
         return isDue && mayRun ? await RunAsync(layout, status, last, token) : new FolderStep(last.Condition);
     }
 
+    /// <summary>Starts or follows the trial restore, a Job that replays the cluster's archive (its log backup) and
+    /// compares the hash of the result with the cluster's. Once the Job has ended, its outcome is noted in
+    /// <paramref name="status"/>.</summary>
+    /// <param name="last">The result of the previous trial, which stays in force while the Job runs.</param>
+    /// <returns>The condition ArchiveVerified, with the finished Job to delete or the delay before the next
+    /// look.</returns>
     private async Task<FolderStep> RunAsync(
         ClusterLayout layout, KvArchiveStatus status, StoredTrialRestore last, CancellationToken cancellationToken)
     {
@@ -104,7 +114,8 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
         return Report(layout, "True", "HashMatches", result) with { Finished = outcome.Job };
     }
 
-    /// <summary>Builds the Job of a trial restore.</summary>
+    /// <summary>Builds the Job of a trial restore, which checks the cluster's log backup by replaying it in scratch
+    /// space. The Job gets the private key with which to decrypt that backup.</summary>
     /// <param name="attempt">Text that is hashed into the Job's name, to distinguish this Job from earlier Jobs with
     /// the same settings.</param>
     /// <param name="command">The subcommand of <c>kv-node archive</c>, with its flags.</param>
@@ -126,6 +137,9 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
         return job;
     }
 
+    /// <summary>Deletes the running trial restore (the Job that checks the log backup), if the status names one. The
+    /// caller does this when the backup's settings have changed, because the Job's result would no longer
+    /// count.</summary>
     private async Task CancelAsync(ClusterLayout layout, KvArchiveStatus status, CancellationToken cancellationToken)
     {
         if (status.TrialJob is not { } name)

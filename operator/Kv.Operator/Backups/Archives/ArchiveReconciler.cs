@@ -68,6 +68,10 @@ public sealed class ArchiveReconciler(
         return await ReconcileAsync(layout.Namespace, layout.Name, cancellationToken);
     }
 
+    /// <summary>Runs a full pass over a cluster's archive, the continuous backup of its log. The pass creates, replaces
+    /// or stops the archiver (the pod that writes the archive), asks it for its report, and saves the restorable range
+    /// in the cluster's status. A healthy archiver is remembered, so that later polls need not read from the API
+    /// server.</summary>
     /// <returns>The requeue delay; null for no requeue.</returns>
     /// <exception cref="KubernetesException">The API server rejected a request; retry later.</exception>
     public async Task<TimeSpan?> ReconcileAsync(string @namespace, string name, CancellationToken cancellationToken)
@@ -102,6 +106,9 @@ public sealed class ArchiveReconciler(
         ArchiverReport? report =
             string.IsNullOrEmpty(address) ? null : await archivers.AskAsync(address, cancellationToken);
         await _pods.RetirePredecessorAsync(kept, report, cancellationToken);
+
+        // The predecessor is the archiver with earlier settings, which runs until the new one has written. If the new
+        // one reports a problem before its first write, the handover is stuck.
         bool isHandingOver = kept is { Predecessor: not null, Problem: null };
         if (isHandingOver && report is { Problem: { } cause, HasWritten: not true })
             kept = kept with { Problem = Assessment.Problem(Reasons.Behind, $"The archiver reports: {cause}.") };
@@ -109,6 +116,8 @@ public sealed class ArchiveReconciler(
             await DestinationState.ReadAsync(client, ArchiverPod.FolderOf(layout), cancellationToken),
             await BackupKeys.ReadAsync(client, @namespace, layout.ArchiveIdentitySecret, cancellationToken));
         TimeSpan? pause = await ReportAsync(layout, kept, report, keys, cancellationToken);
+
+        // _working holds the archivers that PollAsync may ask without another full pass.
         if (kept is { Current: { } pod, Predecessor: null, Problem: null } && report?.IsWell(cluster) == true)
         {
             _working[ObjectKey.Of(cluster)] = new WorkingArchiver(
@@ -128,8 +137,9 @@ public sealed class ArchiveReconciler(
         await SaveAsync(layout.Cluster, status: null, [], cancellationToken);
     }
 
-    /// <summary>Whether a poll may reuse the archiver's address and keys, which the last full pass has read from the
-    /// API server. If the result is false, a full pass must read them again.</summary>
+    /// <summary>Whether a poll may reuse the address and the encryption keys of the archiver (the pod that backs up the
+    /// cluster's log), which the last full pass has read from the API server. If the result is false, a full pass must
+    /// read them again.</summary>
     private bool IsStillValid(WorkingArchiver known, ClusterLayout layout)
     {
         V1KvCluster cluster = layout.Cluster;
@@ -148,8 +158,9 @@ public sealed class ArchiveReconciler(
         return ArchiverPod.Build(layout).GetAnnotation(Names.TemplateHash) == known.Template;
     }
 
-    /// <summary>Writes the archiver's report into the cluster's status, and starts or follows the trial
-    /// restore.</summary>
+    /// <summary>Writes the report of the archiver (the pod that continuously backs up the cluster's log) into the
+    /// cluster's status. Also starts or follows the trial restore, a Job that checks that backup by replaying
+    /// it.</summary>
     /// <param name="kept">The archiver's pods: the current one, and its predecessor with earlier settings.</param>
     /// <param name="report">The current archiver's report; null if it has not answered.</param>
     /// <returns>The requeue delay.</returns>
@@ -197,8 +208,8 @@ public sealed class ArchiveReconciler(
         return trial.Recheck < pause ? trial.Recheck : pause;
     }
 
-    /// <summary>Returns how long to wait before polling the archiver again. The delay is short while an archiver starts
-    /// or takes over from its predecessor.</summary>
+    /// <summary>Returns how long to wait before polling the archiver (the pod that backs up the cluster's log) again.
+    /// The delay is short while an archiver starts, or takes over from an archiver with earlier settings.</summary>
     private TimeSpan PollDelayOf(ClusterLayout layout, KeptPod kept, Assessment assessment)
     {
         bool isHandingOver = kept is { Current: not null, Predecessor: not null, Problem: null };
@@ -220,11 +231,16 @@ public sealed class ArchiveReconciler(
         return isSameArchive ? await archivers.AskAsync(earlier.Status.PodIP, token) : null;
     }
 
-    /// <summary>Returns a copy of the stored status.archive that fits the present settings. If the destination has
-    /// changed, the copy drops the facts about the earlier destination.</summary>
+    /// <summary>Returns a copy of the stored status.archive, which describes the backup of the cluster's log, adjusted
+    /// to the present settings. If the destination has changed, the copy drops the facts about the earlier
+    /// destination.</summary>
+    /// <param name="report">The report of the pod that writes the backup; null if that pod has not answered.</param>
     private static KvArchiveStatus CopyStoredStatus(V1KvCluster cluster, ArchiverReport? report, ArchiveKeys keys)
     {
         KvArchiveStatus status = KubernetesJson.Clone(cluster.Status.Archive!);
+
+        // Place is the description of the destination's folder. Hash covers its settings, credentials and public keys,
+        // and ReportedSettings is the hash with which an archiver has last reported.
         status.Destination ??= keys.Target.Place;
         status.ReportedSettings ??= keys.Target.Hash;
 
@@ -272,8 +288,9 @@ public sealed class ArchiveReconciler(
             : Assessment.True(RetentionStall.Reason, $"{stall.Describe()} {message}");
     }
 
-    /// <summary>Copies the restorable range from an archiver's report into the status, and returns that status. Without
-    /// a reported range, the status stays as it is.</summary>
+    /// <summary>Copies the range of time to which the cluster can be restored from the report of the archiver (the pod
+    /// that backs up its log) into the status, and returns that status. The ranges of earlier timelines (unbroken runs
+    /// of the log) are copied too. Without a reported range, the status stays as it is.</summary>
     private KvArchiveStatus ApplyReportedRange(KvArchiveStatus status, ArchiverReport? report)
     {
         if (report is not { Until: { } until })
@@ -320,9 +337,10 @@ public sealed class ArchiveReconciler(
 
     private static DateTime? Ceiling(DateTime? time) => time is { } known ? Floor(known).AddSeconds(1) : null;
 
-    /// <summary>Records in the status whether the archiver has found a source notice, the file with which a promoted
-    /// standby says that it has replaced this cluster. A report without a cluster ID counts too, because an archiver
-    /// looks for the notice even before a member has answered it.</summary>
+    /// <summary>Records in the status whether the archiver (the pod that backs up the cluster's log) has found a source
+    /// notice. That is the file with which a standby cluster at another site says that it has taken over from this
+    /// cluster. A report without a cluster ID counts too, because an archiver looks for the notice even before a member
+    /// has answered it.</summary>
     private void RecordSourceNotice(V1KvCluster cluster, KvArchiveStatus status, ArchiverReport? report)
     {
         bool isOfAnother = report?.ClusterId is { } id && id != cluster.Status.ClusterId;
@@ -410,6 +428,9 @@ public sealed class ArchiveReconciler(
     /// empty or shorter than a second has no start in the status, so its end is used.</summary>
     private static DateTime? BeginningOf(KvArchiveStatus status) => status.From ?? status.Until;
 
+    /// <summary>Saves status.archive together with the conditions ArchiveReady and ArchiveVerified, and leaves the
+    /// other conditions in place.</summary>
+    /// <param name="status">The state of the cluster's log backup; null to remove status.archive.</param>
     private Task SaveAsync(
         V1KvCluster cluster, KvArchiveStatus? status, V1Condition?[] conditions, CancellationToken cancellationToken) =>
         StatusWriter.SaveAsync(

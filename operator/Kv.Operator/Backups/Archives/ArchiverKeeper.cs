@@ -22,6 +22,10 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
 
     private readonly ToolPodKeeper _pods = new(client, clock);
 
+    /// <summary>Creates or replaces the archiver, the pod that continuously backs up a cluster's log, so that it has
+    /// the present settings. The archiver is stopped instead if the spec configures no such backup, or if the cluster
+    /// has been hibernated for some time.</summary>
+    /// <returns>The present archiver, any archiver with earlier settings that still runs, and any problem.</returns>
     public async Task<KeptPod> KeepAsync(ClusterLayout layout, CancellationToken token)
     {
         if (layout.ArchiveDestination is null || HasSlept(layout))
@@ -42,9 +46,9 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
     public Task StopAsync(ClusterLayout layout, CancellationToken token) =>
         _pods.StopAsync(layout, ArchiverPod.LabelOf(layout), token);
 
-    /// <summary>Deletes the archiver with earlier settings as soon as the current archiver has written to the archive.
-    /// If the current archiver's image is too old to report writes, it is enough that it has opened the
-    /// archive.</summary>
+    /// <summary>Deletes the archiver (the pod that backs up the cluster's log) with earlier settings as soon as the
+    /// current archiver has written to the backup. If the current archiver's image is too old to report writes, it is
+    /// enough that it has opened the backup.</summary>
     public async Task RetirePredecessorAsync(KeptPod kept, ArchiverReport? report, CancellationToken token)
     {
         if (kept is not { Current: { } current, Predecessor: { } predecessor })
@@ -58,6 +62,10 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
             await client.DeleteAsync(predecessor, token);
     }
 
+    /// <summary>Describes the archiver (the pod that backs up the cluster's log) that should run, for the code that
+    /// creates and replaces such pods. The description has the pod, the check of its prerequisites, and the tests for
+    /// whether an existing pod must be replaced and whether it may run beside the new one.</summary>
+    /// <param name="pods">The cluster's existing archiver pods.</param>
     private async Task<WantedPod> DescribeAsync(ClusterLayout layout, V1Pod[] pods, CancellationToken token)
     {
         V1Pod pod = ArchiverPod.Build(layout);

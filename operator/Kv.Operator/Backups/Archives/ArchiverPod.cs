@@ -28,8 +28,8 @@ public static class ArchiverPod
     /// writes.</summary>
     private static readonly string[] PaceFlags = ["--interval", "--keep-for", "--base-interval", "--held-log-bytes"];
 
-    /// <summary>Builds the archiver's pod. The cluster must have a cluster ID, and its spec must configure an
-    /// archive.</summary>
+    /// <summary>Builds the archiver, the pod that continuously backs up a cluster's log. The cluster must have a
+    /// cluster ID, and its spec must have spec.archive.</summary>
     public static V1Pod Build(ClusterLayout layout)
     {
         layout = layout.Working;
@@ -72,6 +72,8 @@ public static class ArchiverPod
 
     private static IList<string> FlagsOf(V1Pod pod) => pod.Spec.Containers.First(each => each.Name == Container).Args;
 
+    /// <summary>Returns the command line of the archiver, the pod that continuously backs up the cluster's log. While
+    /// the cluster is paused, the retention period is so long that the archiver deletes nothing.</summary>
     private static string[] Arguments(ClusterLayout layout)
     {
         ArchiveSpec spec = layout.Spec.Archive!;

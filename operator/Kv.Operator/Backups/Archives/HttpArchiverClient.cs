@@ -20,6 +20,9 @@ public sealed class HttpArchiverClient : IArchiverClient, IStandbyClient, IDispo
 
     public void Dispose() => _http.Dispose();
 
+    /// <summary>Fetches and parses the JSON that a pod serves at /status on its metrics port.</summary>
+    /// <param name="address">The pod's IP address.</param>
+    /// <returns>Null if the request fails or times out, or if the answer is not valid.</returns>
     private async Task<T?> GetAsync<T>(string address, CancellationToken cancellationToken)
         where T : class
     {

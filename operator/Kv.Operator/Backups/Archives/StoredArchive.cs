@@ -37,6 +37,7 @@ internal sealed record StoredArchive(ArchiveHealth Health, string Message, Asses
     /// until the archive has a certain revision.</summary>
     public bool IsAdvancing => Health is not (ArchiveHealth.Unreported or ArchiveHealth.NotAdvancing);
 
+    /// <summary>Reads the last reported health of the cluster's log backup from the condition ArchiveReady.</summary>
     public static StoredArchive Read(V1KvCluster cluster)
     {
         V1Condition? condition = StoredConditions.Find(cluster.Status, ArchiveReconciler.ConditionType);

@@ -21,6 +21,8 @@ internal enum TrialOutcome
 /// result; null if the status has none.</param>
 internal sealed record StoredTrialRestore(TrialOutcome Outcome, V1Condition? Condition)
 {
+    /// <summary>Reads from the condition ArchiveVerified whether the last trial restore, the Job that checks the
+    /// cluster's log backup by replaying it, has passed.</summary>
     public static StoredTrialRestore Read(V1KvCluster cluster)
     {
         V1Condition? condition = StoredConditions.Find(cluster.Status, ArchiveJobs.ConditionType);

@@ -56,6 +56,8 @@ internal sealed record BackupFolder(ClusterLayout Layout, SnapshotDestination De
         return template;
     }
 
+    /// <summary>Sets the kv-node command of the pod's first container, and gives that container the volume, credentials
+    /// and flags with which to reach the backup destination.</summary>
     private void AddCommand(V1PodTemplateSpec template, string[] arguments)
     {
         Storage.AddTo(template);

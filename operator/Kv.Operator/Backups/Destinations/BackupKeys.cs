@@ -25,6 +25,8 @@ internal sealed record BackupKeys(string Secret, IReadOnlyList<string>? Held)
         $"The Secret {Secret} has no private key for any of encryption.recipients, or its key " +
         $"{RestoreSource.IdentityKey} has an invalid line. Correct the Secret or the recipients.";
 
+    /// <summary>Reads the Secret with the private keys that decrypt backups, and derives their public keys. A missing
+    /// Secret is no error, and leaves <see cref="Held"/> null.</summary>
     public static async Task<BackupKeys> ReadAsync(
         IKubernetesClient client, string @namespace, string name, CancellationToken cancellationToken)
     {
@@ -95,6 +97,7 @@ internal sealed record BackupKeys(string Secret, IReadOnlyList<string>? Held)
         (key.NeededUntil is { } time ? $"about {time:u}" : "they are deleted") +
         (key.Missing == true ? $", but the Secret {Secret} lacks it." : ".")) ?? []);
 
+    /// <summary>Returns the age public key (the recipient) that belongs to a private key (the identity).</summary>
     private static string RecipientOf(byte[] identity)
     {
         byte[] key = new byte[X25519.PointSize];

@@ -18,7 +18,8 @@ namespace Kv.Operator.Backups.Destinations;
 /// Credentials are never sent to a bucket or endpoint other than the one that they were configured for.</summary>
 internal static class BucketCredentials
 {
-    /// <summary>Finds credentials that can reach the snapshot's file now.</summary>
+    /// <summary>Finds credentials that can reach a snapshot's existing file now, because the Secret that the KvSnapshot
+    /// names may have been revoked or deleted since the file was written.</summary>
     /// <param name="reader">The spec of a cluster that restores the snapshot, whose Secrets are then candidates too;
     /// null if the file is not read for a restore.</param>
     /// <returns>The KvSnapshot with the chosen credentials, or unchanged if none are usable. The result is only for
@@ -28,6 +29,8 @@ internal static class BucketCredentials
     {
         SnapshotDestination own = snapshot.Spec.Destination;
         var store = StoreAccess.Of(own);
+
+        // Root is the bucket's URL. Without it, the file is on a claim, which needs no credentials.
         if (store.Root is null)
             return snapshot;
         V1KvCluster? cluster = await client.GetAsync<V1KvCluster>(snapshot.Spec.Cluster, snapshot.Namespace(), token);
@@ -51,6 +54,8 @@ internal static class BucketCredentials
 
         return snapshot;
 
+        // A successor is a destination with which the cluster now writes to the snapshot's folder, and which is not
+        // known to fail. A KvSnapshot with its own service account has no successor.
         bool IsSuccessor(SnapshotDestination current) =>
             snapshot.Spec.ServiceAccountName is null &&
             !IsFailing(cluster!, current) &&
@@ -78,6 +83,8 @@ internal static class BucketCredentials
         .Concat(new[] { spec?.Archive?.Destination }.OfType<SnapshotDestination>())
         .Concat(spec?.AllowedSnapshotDestinations?.Where(each => StoreAccess.Of(each).Secret is not null) ?? []);
 
+    /// <summary>Returns a copy of the KvSnapshot whose bucket is accessed with the given Secret.</summary>
+    /// <param name="secret">The Secret's name; null to use the pod's workload identity.</param>
     private static V1KvSnapshot WithSecret(V1KvSnapshot snapshot, string? secret)
     {
         V1KvSnapshot changed = KubernetesJson.Clone(snapshot);

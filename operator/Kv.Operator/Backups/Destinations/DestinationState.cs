@@ -29,6 +29,9 @@ internal sealed record DestinationState(SnapshotDestination Destination, string 
     /// changes, earlier backups no longer show that the present settings work.</summary>
     public string Hash => ShortHash.Of(string.Join('\n', [AccessHash, .. Recipients.Order(StringComparer.Ordinal)]));
 
+    /// <summary>Reads the Secrets or the claim that a backup destination depends on, and hashes their state together
+    /// with the destination's settings. Callers compare that hash with a stored one, to learn whether an earlier result
+    /// about the destination still counts.</summary>
     public static async Task<DestinationState> ReadAsync(
         IKubernetesClient client, BackupFolder folder, CancellationToken token)
     {

@@ -57,6 +57,9 @@ internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
             : new FolderOutcome { Failure = Assessment.Problem(Reasons.NotAllowed, refusal) };
     }
 
+    /// <summary>Reads whether a Job that works on a backup folder is still running, has succeeded or has failed. A Job
+    /// that is stuck may be deleted here, so that the next call starts it again, and a Job that has been idle for too
+    /// long is failed.</summary>
     private async Task<FolderOutcome> ReadAsync(V1Job job, ClusterLayout layout, CancellationToken cancellationToken)
     {
         JobResult result = await _jobs.ReadAsync(job, cancellationToken);

@@ -16,7 +16,9 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
 {
     private static readonly string[] TlsKeys = ["ca.crt", "tls.crt", "tls.key"];
 
-    /// <summary>Checks everything that must hold before a Job takes or copies a snapshot.</summary>
+    /// <summary>Checks everything that must hold before a Job takes or copies a snapshot: a valid spec, a destination
+    /// that the cluster allows, a ready member or an original to copy, and the Secrets or the claim.</summary>
+    /// <param name="cluster">The cluster that the KvSnapshot names; null if it does not exist.</param>
     /// <returns>The first problem; null if all prerequisites are met.</returns>
     public async Task<Assessment?> FindAsync(
         V1KvSnapshot snapshot, V1KvCluster? cluster, ClusterLayout layout, CancellationToken cancellationToken)
@@ -32,6 +34,8 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
             return Assessment.Problem("DestinationNotAllowed", forbidden);
         if (snapshot.Spec.CopyOf is not null)
             return await FindForCopyAsync(snapshot, layout, cancellationToken);
+
+        // If the cluster encrypts its snapshots in this store, the KvSnapshot must use only those public keys.
         if (AllowedDestinations.RecipientsFor(layout.Spec, snapshot.Spec.Destination) is { } required &&
             snapshot.Spec.Destination.Encryption?.Recipients.All(required.Contains) != true)
         {
@@ -98,12 +102,17 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
         V1KvSnapshot snapshot, CancellationToken cancellationToken) =>
         CheckClaimOrSecretAsync(snapshot.Namespace(), snapshot.Spec.Destination, cancellationToken);
 
+    /// <summary>Checks that a Job can use a backup destination: its claim or Secret exists, and the claim is not a
+    /// member's data volume. Returns the problem, or null if there is none.</summary>
     private async Task<Assessment?> CheckStoreAsync(
         string? @namespace, SnapshotDestination destination, CancellationToken cancellationToken) =>
         await FindMemberVolumeAsync(@namespace, destination, cancellationToken) is { } forbidden
             ? Assessment.Problem("DestinationNotAllowed", forbidden)
             : await CheckClaimOrSecretAsync(@namespace, destination, cancellationToken);
 
+    /// <summary>Checks that a backup destination's claim exists, or that its bucket's Secret exists and has all
+    /// required keys.</summary>
+    /// <returns>The problem; null if there is none, or if the destination needs neither a claim nor a Secret.</returns>
     private async Task<Assessment?> CheckClaimOrSecretAsync(
         string? @namespace, SnapshotDestination destination, CancellationToken cancellationToken)
     {
@@ -123,6 +132,10 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
             : null;
     }
 
+    /// <summary>Checks the prerequisites of a KvSnapshot that copies the file of another KvSnapshot (spec.copyOf). The
+    /// original must be a verified snapshot of the same cluster, and must be encrypted if the copy's destination
+    /// requires that. A Job must also be able to use both destinations.</summary>
+    /// <returns>The first problem; null if all prerequisites are met.</returns>
     private async Task<Assessment?> FindForCopyAsync(
         V1KvSnapshot copy, ClusterLayout layout, CancellationToken cancellationToken)
     {
@@ -136,6 +149,8 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
 
         if (!SnapshotReport.IsGood(source))
             return Assessment.Problem("SourceMissing", $"The KvSnapshot {name} cannot be copied until it is Done.");
+
+        // A copy has the same bytes as its original, and the ending .age marks an encrypted file.
         if (AllowedDestinations.RecipientsFor(layout.Spec, copy.Spec.Destination) is not null &&
             !SnapshotStorage.Of(source).Ending.EndsWith(".age", StringComparison.Ordinal))
         {
@@ -168,6 +183,8 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
             : null;
     }
 
+    /// <summary>Checks that a destination names exactly one bucket or claim, and that its path has no misleading form.
+    /// Returns the message for the first violation, or null if there is none.</summary>
     private static string? ProblemOf(SnapshotDestination destination)
     {
         object?[] stores = [destination.PersistentVolumeClaim, destination.S3, destination.Gcs, destination.Azure];
@@ -192,6 +209,9 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
             return true;
         V1KvCluster? ownCluster =
             await client.GetAsync<V1KvCluster>(snapshot.Spec.Cluster, snapshot.Namespace(), cancellationToken);
+
+        // A snapshot that this operator has started has passed the check before. That does not hold for a status that
+        // was restored from an annotation, which users can forge.
         bool wasAllowed = snapshot.Status is { StartedAt: not null, Restored: not true };
         if (wasAllowed && ownCluster?.Spec.AllowedSnapshotDestinations is null)
             return true;
@@ -215,6 +235,8 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
             other.Status?.ClusterId is null && other.Spec.Bootstrap?.FromSnapshot?.Name == snapshot.Name();
     }
 
+    /// <summary>Whether snapshots of the cluster may go to this destination. Either the cluster's spec allows it, or
+    /// the spec has no list of allowed destinations and the cluster already has a verified snapshot there.</summary>
     private async Task<bool> IsAllowedAsync(
         SnapshotDestination destination, ClusterLayout layout, CancellationToken cancellationToken)
     {
@@ -223,6 +245,8 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
         return await IsInUseAsync(destination, layout, cancellationToken);
     }
 
+    /// <summary>Returns the message that says why a new snapshot may not be written to its destination: the cluster
+    /// does not allow it, or it is a member's data volume. The result is null if the destination may be used.</summary>
     private async Task<string?> FindForbiddenAsync(
         V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken) =>
         await IsAllowedAsync(snapshot.Spec.Destination, layout, cancellationToken)
@@ -241,6 +265,8 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
         return snapshots.Any(each => AllowedDestinations.IsProvenBy(each, layout, destination));
     }
 
+    /// <summary>Returns the message that rejects a backup destination whose claim is the data volume of a member; null
+    /// for any other destination.</summary>
     private async Task<string?> FindMemberVolumeAsync(
         string? @namespace, SnapshotDestination destination, CancellationToken cancellationToken)
     {
@@ -253,6 +279,9 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
             : null;
     }
 
+    /// <summary>Checks that a Secret which a Job needs exists and is complete. Returns the problem, or null if there is
+    /// none.</summary>
+    /// <param name="missingIn">Returns the required keys that the Secret lacks.</param>
     private async Task<Assessment?> CheckSecretAsync(
         string? @namespace,
         string name,

@@ -21,6 +21,8 @@ internal sealed record StoredAccess(AccessResult Result, V1Condition Condition)
     public static StoredAccess? Read(V1KvCluster cluster, string type) =>
         StoredConditions.Find(cluster.Status, type) is { } condition ? Of(condition) : null;
 
+    /// <summary>Translates a condition that reports the test of a backup destination's permissions into a typed
+    /// result.</summary>
     public static StoredAccess Of(V1Condition condition)
     {
         AccessOutcome outcome = condition switch

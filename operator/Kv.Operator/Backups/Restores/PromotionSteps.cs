@@ -30,8 +30,10 @@ internal static class PromotionSteps
     /// as scheduling a pod for each member. The time allows for an autoscaler to add a node.</summary>
     private static readonly TimeSpan TrialsMax = TimeSpan.FromMinutes(5);
 
-    /// <summary>Returns the message that says why a KvRestore cannot promote the standby to a serving cluster, or null
-    /// if it can.</summary>
+    /// <summary>Returns the message that says why a KvRestore cannot promote the standby (a cluster that replays the
+    /// log backup of a source cluster at another site) to a serving cluster, or null if it can. A switchover, which
+    /// first seals the source against writes so that none is lost, has more requirements than a forced promotion or a
+    /// drill.</summary>
     public static string? WhyRefused(RestoreContext context)
     {
         V1KvCluster cluster = context.Layout.Cluster;
@@ -77,11 +79,20 @@ internal static class PromotionSteps
             : new RestoreStep(RestorePhase.Preparing, state.PromotabilityMessage);
     }
 
+    /// <summary>Builds the plan that a person must confirm before a standby (a cluster that replays the log backup of a
+    /// source cluster at another site) is promoted to a serving cluster. The plan of a switchover includes the request
+    /// that the source seals itself, which means that it refuses all writes. The plan of a forced promotion or a drill
+    /// warns of the risks instead.</summary>
+    /// <param name="member">The name of the member that will start on the standby's volume.</param>
     public static RestoreStep Plan(RestoreContext context, string member)
     {
         KvStandbyStatus standby = context.Layout.Cluster.Status.Standby!;
+
+        // The basis is the state of the cluster for which the plan is valid.
         KvRestoreBasis basis = RestoreAdmission.BasisOf(context, member, standby.Revision, standby.AsOf);
         string promotableMessage = StateOf(context).PromotabilityMessage;
+
+        // Only a switchover has a seal ID. It loses no write, so the revision need not be raised.
         if (SealRequest.IdOf(context.Restore) is { } seal)
         {
             basis.NewRevision = null;
@@ -146,6 +157,9 @@ internal static class PromotionSteps
         return state.Promotability == Promotability.Ready ? null : $"{NotReady} {state.PromotabilityMessage}";
     }
 
+    /// <summary>Whether a switchover (the planned promotion of a standby site) should keep waiting instead of being
+    /// refused. It waits for a limited time if only the trials are unfinished, which are the pods and Jobs that test
+    /// the standby's site.</summary>
     private static bool MayAwaitTrials(RestoreContext context)
     {
         TimeSpan? age = context.View.Now.UtcDateTime - context.Restore.Status.StartedAt;
@@ -170,6 +184,8 @@ internal static class PromotionSteps
             (StateOf(context).IsFollowing ? "It may still be running: prefer a switchover." : "");
     }
 
+    /// <summary>Returns the sentences of a switchover's plan that say when the promoted standby site takes writes, and
+    /// how long leases wait for their clients to move there.</summary>
     private static string DescribeStart(ClusterLayout layout)
     {
         string start = layout.Spec.Replicas > 1 ? "It takes writes once a second member votes. " : "";

@@ -27,8 +27,11 @@ internal sealed class RecoverAnnotation(IKubernetesClient client, ISnapshotEvent
     /// of.</summary>
     private static readonly TimeSpan ConsentMax = TimeSpan.FromHours(1);
 
-    /// <summary>Takes the next step for the cluster's recover annotation: deletes an obsolete dry run, creates the
-    /// KvRestore, records the request in the cluster's status, or confirms the plan.</summary>
+    /// <summary>Takes the next step for the cluster's recover annotation, with which a person asks for a restore
+    /// without creating a KvRestore. The step deletes an obsolete dry run, creates the KvRestore, records the request
+    /// in the cluster's status, or confirms the KvRestore's plan.</summary>
+    /// <param name="view">The cluster as its latest reconcile pass has seen it.</param>
+    /// <param name="restores">The cluster's KvRestores.</param>
     /// <returns>True if anything was written, so that the caller must read the objects again.</returns>
     public async Task<bool> KeepAsync(
         ClusterLayout layout, PlanContext view, IReadOnlyList<V1KvRestore> restores, CancellationToken token)
@@ -44,6 +47,8 @@ internal sealed class RecoverAnnotation(IKubernetesClient client, ISnapshotEvent
         V1KvRestore? restore =
             request is null ? null : restores.FirstOrDefault(each => IsCreatedFor(each, layout, request));
         KvRecoverRequestStatus? before = layout.Cluster.Status.RecoverRequest;
+
+        // Handled lists the hashes of the annotation's values that were already used, so that no value runs twice.
         var status = new KvRecoverRequestStatus { Value = request?.Text, Handled = before?.Handled };
         if (request is not null && !RestoreReader.WasHandled(request, layout) && restore is null)
         {
@@ -75,9 +80,10 @@ internal sealed class RecoverAnnotation(IKubernetesClient client, ISnapshotEvent
 
     private static string NameOf(ClusterLayout layout, RecoveryRequest request) => $"{layout.Name}-{request.Hash}";
 
-    /// <summary>Records in the status that a confirmed value of the recover annotation has been handled, and any
-    /// problem that it had. A refused value counts as handled too, because it would otherwise start a restore
-    /// unexpectedly once the cause of the refusal is gone.</summary>
+    /// <summary>Records in the status that a confirmed value of the recover annotation (a request to restore the
+    /// cluster) has been handled, and any problem that it had. A refused value counts as handled too, because it would
+    /// otherwise start a restore unexpectedly once the cause of the refusal is gone.</summary>
+    /// <param name="restore">The KvRestore that was created for this value; null if there is none.</param>
     private static void RecordHandled(
         ClusterLayout layout, RecoveryRequest request, V1KvRestore? restore, KvRecoverRequestStatus status)
     {
@@ -139,7 +145,7 @@ internal sealed class RecoverAnnotation(IKubernetesClient client, ISnapshotEvent
         };
     }
 
-    /// <summary>Creates the KvRestore for a recover annotation.</summary>
+    /// <summary>Creates the KvRestore that carries out the request in a KvCluster's recover annotation.</summary>
     /// <returns>Why the API server rejected the KvRestore; null if it was created.</returns>
     private async Task<string?> TryCreateAsync(ClusterLayout layout, RecoveryRequest request, CancellationToken token)
     {
@@ -164,8 +170,9 @@ internal sealed class RecoverAnnotation(IKubernetesClient client, ISnapshotEvent
         }
     }
 
-    /// <summary>Sets spec.confirm of a KvRestore that waits for it, if the recover annotation's confirmation is still
-    /// valid.</summary>
+    /// <summary>Confirms the plan of a KvRestore on behalf of the person who has asked for that restore with the
+    /// KvCluster's recover annotation. It sets spec.confirm only if the annotation still asks for the restore, is no
+    /// dry run, and its confirmation is still valid.</summary>
     /// <param name="view">The cluster as its latest reconcile pass has seen it.</param>
     /// <returns>True if the KvRestore was confirmed by this call.</returns>
     private async Task<bool> TryConfirmAsync(
@@ -177,6 +184,8 @@ internal sealed class RecoverAnnotation(IKubernetesClient client, ISnapshotEvent
             return false;
         if (RestoreReader.RequestOf(restore) is not { IsDryRun: false } request)
             return false;
+
+        // The basis is the state of the cluster for which the plan was made.
         KvRestoreBasis basis = status.Basis!;
         if (request.ProblemFor(layout.Uid, basis.ClusterId) is not null)
             return false;

@@ -59,6 +59,9 @@ internal static class RestoreAdmission
         };
     }
 
+    /// <summary>Returns the message that says why a new KvRestore must never run, or null if there is no such reason.
+    /// For example, the KvRestore may only be a copy that a backup tool has restored, or the cluster may be sealed
+    /// (refuse all writes so that a standby site can take over).</summary>
     private static string? WhyRefused(RestoreContext context)
     {
         (V1KvRestore restore, PlanContext view) = (context.Restore, context.View);
@@ -77,6 +80,9 @@ internal static class RestoreAdmission
             return "The cluster has not formed. To start it from a backup, set spec.bootstrap.fromSnapshot.";
         if (view.Quorum.Holds && RestoreReader.NeedsQuorumLoss(restore))
             return "The cluster has quorum and needs no recovery.";
+
+        // Others are the members that the operator does not manage, such as those of an etcd cluster that is being
+        // adopted.
         return view.Others.Any() && view.Quorum.Holds
             ? "etcd members belong to the cluster, and would go on serving the old data. Finish the adoption first."
             : null;

@@ -11,6 +11,8 @@ namespace Kv.Operator.Backups.Restores;
 /// that confirms the plan.</summary>
 internal static class RestoreConditions
 {
+    /// <summary>Derives the conditions Complete, Reconciling and Stalled from a KvRestore's phase, for deployment tools
+    /// that wait for the restore.</summary>
     public static V1Condition[] Of(V1KvRestore restore, DateTime now)
     {
         KvRestoreStatus status = restore.Status;

@@ -29,6 +29,10 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
 
     private readonly JobRunner _runner = new(client, clock);
 
+    /// <summary>Builds the Job that restores a snapshot, or a moment of the cluster's log backup, onto the volume of a
+    /// future member.</summary>
+    /// <param name="source">The backup to restore, and how to reach it.</param>
+    /// <param name="serviceAccount">The service account that may read the backup; null for the default.</param>
     public static V1Job Fill(RestoreContext context, string member, RestoreSource source, string? serviceAccount)
     {
         List<string> arguments = VolumePreparation.RestoreArguments(context.Layout, member, source);
@@ -58,6 +62,8 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
         return job;
     }
 
+    /// <summary>Builds the Job that reports what a stopped member's volume holds, so that a restore from old volumes
+    /// can choose the volume with the most recent log.</summary>
     public static V1Job Inspect(RestoreContext context, string member) => Build(
         context,
         member,
@@ -67,7 +73,8 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
             $"--result-file={ToolPod.MessageFile}",
         ]);
 
-    /// <summary>Reads the state of the KvRestore's Job for this member's volume.</summary>
+    /// <summary>Reads whether the KvRestore's Job on this member's volume is running, done or failed. A Job whose pod
+    /// has not started in time counts as failed.</summary>
     /// <returns>Null if the Job does not exist.</returns>
     public async Task<JobState?> FindAsync(RestoreContext context, string member, CancellationToken cancellationToken)
     {
@@ -113,6 +120,8 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
     private static string NameOf(RestoreContext context, string member) =>
         $"{member}-restore-{ShortHash.Of(context.Restore.Uid())}";
 
+    /// <summary>Builds a Job that belongs to the KvRestore, mounts the member's volumes, and runs kv-node with the
+    /// given arguments.</summary>
     private static V1Job Build(RestoreContext context, string member, string? serviceAccount, List<string> arguments)
     {
         V1Job job = ToolJob.Build(context.Layout, context.Restore, NameOf(context, member), serviceAccount);

@@ -22,6 +22,9 @@ internal static class RestorePlans
         "This cluster is a standby, or has been replaced. If the other site serves, the restore makes a second " +
         "writer. To rescue the writes that the other site lacks, run kubectl kv lost-writes there instead. ";
 
+    /// <summary>Builds the plan, for a person to confirm, that rebuilds a cluster without a quorum from the data of one
+    /// surviving member. The plan warns of the writes that may be lost. The result is a refusal if no suitable member
+    /// can be chosen.</summary>
     public static RestoreStep OfSurvivor(RestoreContext context)
     {
         MemberContext[] survivors = RestoreChecks.Survivors(context.View);
@@ -53,6 +56,8 @@ internal static class RestorePlans
         if (silent.Length > 0)
             summary += $" The log of {string.Join(" and ", silent)} could not be compared.";
         summary += " If the other members can come back, wait for them instead. Their volumes are kept.";
+
+        // A member that reports no last log entry runs an image that is too old to raise the revision.
         if (answer is null)
             summary += MayKeepRevision;
         else if (answer.LastEntry is null)
@@ -60,6 +65,9 @@ internal static class RestorePlans
         return Offer(context, summary, answer?.Revision, RestoreAdmission.BasisOf(context, name));
     }
 
+    /// <summary>Builds the plan, for a person to confirm, that restores the cluster from a snapshot. The plan names the
+    /// snapshot's revision and the writes that will be lost.</summary>
+    /// <param name="snapshot">The KvSnapshot that was restored; null if it no longer exists.</param>
     public static RestoreStep OfSnapshot(RestoreContext context, V1KvSnapshot? snapshot)
     {
         KvSnapshotStatus? status = snapshot?.Status;
@@ -75,6 +83,9 @@ internal static class RestorePlans
             status?.Revision);
     }
 
+    /// <summary>Builds the plan, for a person to confirm, that restores the cluster from its archive (the continuous
+    /// backup of its log).</summary>
+    /// <param name="point">The point in the archive that the restore's Job has reached.</param>
     public static RestoreStep OfArchive(RestoreContext context, ArchivePoint point)
     {
         RestoreStep step = Offer(
@@ -87,8 +98,9 @@ internal static class RestorePlans
         return step;
     }
 
-    /// <summary>Builds the plan that returns to the volumes that an earlier recovery took out of use. The plan uses the
-    /// volume with the most recent log.</summary>
+    /// <summary>Builds the plan, for a person to confirm, that undoes an earlier recovery (a restore that replaced the
+    /// cluster's data) by returning to the volumes which that recovery took out of use. The plan uses the volume with
+    /// the most recent log.</summary>
     /// <param name="recovery">The number of that earlier recovery.</param>
     /// <param name="usable">The old volumes that could be read, each with the name of its member.</param>
     public static RestoreStep OfOldVolumes(
@@ -122,6 +134,9 @@ internal static class RestorePlans
             return refusal;
         if (context.Restore.Status.Basis?.BucketAsOf is { } time)
             summary = $"The bucket was read as it was before {time}. {summary}";
+
+        // A standby, or a cluster that has a notice that a standby has replaced it, has a partner at another site. An
+        // ordinary restore would make both sites take writes, so the plan warns of that.
         bool hasOtherSite = context.Layout.IsStandby || context.View.Desired.SourceNotice is not null;
         if (hasOtherSite && context.From.Standby is null)
             summary = SecondWriter + summary;

@@ -24,6 +24,10 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
     private readonly RestoreJobs _jobs = new(client, clock);
     private readonly LogClaims _logs = new(client);
 
+    /// <summary>Advances the preparation of a KvRestore's data, while the cluster keeps running. A Job restores the
+    /// backup onto a new volume, or Jobs inspect the old volumes to which the restore returns.</summary>
+    /// <returns>The KvRestore's next state: still preparing, a plan for a person to confirm, a refusal or a
+    /// failure.</returns>
     public async Task<RestoreStep> AdvanceAsync(RestoreContext context, CancellationToken cancellationToken)
     {
         try
@@ -57,6 +61,11 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
     public async Task<RestoreStep?> TryPodAsync(RestoreContext context, string member, CancellationToken token) =>
         await TryPodAsync(context.Layout, context.View, member, token) is { } refused ? Rejected(refused) : null;
 
+    /// <summary>Creates a member's pod in a dry run, to learn before a restore or the promotion of a standby site
+    /// whether the API server would accept that pod.</summary>
+    /// <returns>The API server's refusal; null if the pod would be accepted. The result is also null if only a quota is
+    /// exceeded and all members' pods have the same settings as the new pod, because stopping those members frees
+    /// enough quota.</returns>
     public async Task<KubernetesException?> TryPodAsync(
         ClusterLayout layout, PlanContext view, string member, CancellationToken token)
     {
@@ -75,6 +84,8 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         }
         catch (KubernetesException exception) when (exception.IsRefusal)
         {
+            // A pod's template is the hash of its settings. A pod with another template may free less quota than the
+            // new pod needs.
             bool hasOtherTemplate = view.Members.Any(
                 each => each.Pod is { IsTerminating: false } pod && pod.Template != rollout.HashFor(member));
             return exception.IsOverQuota && !hasOtherTemplate ? null : exception;
@@ -128,6 +139,7 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
                 return Filling(member, running.Suffix);
         }
 
+        // No Job exists yet, so find the backup, create the volume and start the Job.
         (RestoreSource? source, string? problem) = await FindSourceAsync(context, snapshot, token);
         if (source is null)
             return RestoreStep.Refuse(problem!);
@@ -148,6 +160,8 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         return Filling(member, "");
     }
 
+    /// <summary>Returns advice to append to the message of a failed restore, if the cluster's Secret with the private
+    /// keys cannot decrypt the snapshot. Otherwise the result is empty.</summary>
     private async Task<string> KeyAdviceAsync(RestoreContext context, V1KvSnapshot? snapshot, CancellationToken token)
     {
         if (snapshot is null || BackupKeys.RecipientsOf(snapshot) is not [_, ..] needed)
@@ -160,6 +174,11 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
     private static RestoreStep Filling(string member, string suffix) =>
         new(RestorePhase.Preparing, $"A Job restores the data onto the volume of {member}{suffix}.");
 
+    /// <summary>Finds the backup that a KvRestore names, which is a snapshot or a moment of the cluster's log backup,
+    /// and returns what the restore's Job needs to read it.</summary>
+    /// <param name="snapshot">The KvSnapshot to restore; null if it does not exist, or if the log backup is
+    /// restored.</param>
+    /// <returns>Either the backup, or the message that says why it cannot be used.</returns>
     private async Task<(RestoreSource? Source, string? Problem)> FindSourceAsync(
         RestoreContext context, V1KvSnapshot? snapshot, CancellationToken token)
     {
@@ -190,6 +209,9 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
     private async Task CreateVolumeAsync(RestoreContext context, string member, CancellationToken token)
     {
         V1PersistentVolumeClaim claim = ClusterExecutor.NewVolume(context.Layout, context.View.Observed, member);
+
+        // Retained and Fenced keep the claim out of use, so that no member starts on it before the plan is confirmed.
+        // PreparedFor names the KvRestore, so that the claim is deleted if that restore ends without using it.
         claim.SetLabel(Names.Retained, "true");
         claim.SetAnnotation(Names.Fenced, "0");
         claim.SetAnnotation(Names.PreparedFor, context.Restore.Uid());
@@ -206,11 +228,12 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         await _logs.CreateAsync(context.Layout, member, token);
     }
 
-    /// <summary>Runs a Job on each volume that an earlier recovery took out of use, to learn which of them has the most
-    /// recent log. Once all Jobs have ended, the returned step has the plan for returning to that volume's data, or
-    /// says why there is no such plan.</summary>
+    /// <summary>Runs a Job on each volume that an earlier recovery (a restore that replaced the cluster's data) took
+    /// out of use, to learn which of them has the most recent log. Once all Jobs have ended, the returned step has the
+    /// plan for returning to that volume's data, or says why there is no such plan.</summary>
     private async Task<RestoreStep> InspectAsync(RestoreContext context, CancellationToken token)
     {
+        // FencedBy is the number of the recovery that took the volume out of use.
         ObservedVolume[] old =
         [
             .. context.View.Observed.Volumes.Where(volume => volume is

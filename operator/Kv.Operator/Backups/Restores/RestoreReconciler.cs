@@ -50,6 +50,9 @@ public sealed class RestoreReconciler(
     private readonly RestorePreparation _preparation = new(client, clock);
     private readonly RestoreJobs _jobs = new(client, clock);
 
+    /// <summary>Advances all KvRestores of a cluster by one step. Before that, it turns the cluster's recover
+    /// annotation (a request for a restore) into a KvRestore, and deletes the volumes that were prepared for restores
+    /// which have ended. If the caches show no such work, it makes no request to the API server.</summary>
     /// <returns>The requeue delay; null for no requeue.</returns>
     /// <exception cref="KubernetesException">The API server rejected a request; retry later.</exception>
     public async Task<TimeSpan?> ReconcileAsync(string @namespace, string name, CancellationToken cancellationToken)
@@ -60,9 +63,9 @@ public sealed class RestoreReconciler(
             return null;
         }
 
-        bool hasVolume = view.Observed.Volumes.Any(volume => volume.PreparedFor is not null);
+        bool hasPreparedVolume = view.Observed.Volumes.Any(volume => volume.PreparedFor is not null);
         bool hasRequest = view.Desired.Request is not null || seen.Status.RecoverRequest?.Value is not null;
-        if (!hasVolume && !hasRequest)
+        if (!hasPreparedVolume && !hasRequest)
         {
             IEnumerable<V1KvRestore> known = await cached.RestoresOfAsync(@namespace, name, cancellationToken);
             if (known.All(IsAtRest))
@@ -81,7 +84,7 @@ public sealed class RestoreReconciler(
         IReadOnlyList<V1KvRestore> restores = await _live.RestoresOfAsync(@namespace, name, cancellationToken);
         if (await _annotation.KeepAsync(layout, view, restores, cancellationToken))
             return AtOnce;
-        if (hasVolume)
+        if (hasPreparedVolume)
         {
             bool IsNeeded(string uid) => uid == view.Observed.Record.Recovery?.RestoreUid ||
                 restores.Any(each => each.Uid() == uid && !RestoreReader.IsOver(each));
@@ -109,6 +112,10 @@ public sealed class RestoreReconciler(
     private static bool IsAtRest(V1KvRestore restore) => RestoreReader.IsOver(restore) &&
         restore.Status.Conditions is not null && restore.Status.ObservedGeneration == restore.Generation();
 
+    /// <summary>Takes each of a cluster's KvRestores one step further, in the order of their queue, and saves their
+    /// statuses. The method returns early when a KvRestore changes its phase.</summary>
+    /// <param name="view">The cluster as its latest reconcile pass has seen it.</param>
+    /// <returns>The requeue delay; null if no KvRestore needs polling.</returns>
     private async Task<TimeSpan?> AdvanceAsync(
         ClusterLayout layout, PlanContext view, IReadOnlyList<V1KvRestore> restores, CancellationToken token)
     {
@@ -151,12 +158,17 @@ public sealed class RestoreReconciler(
         return requeueDelay;
     }
 
-    /// <summary>Does the work that an unfinished KvRestore needs now, and returns its next state.</summary>
+    /// <summary>Does the work that an unfinished KvRestore needs now, and returns its next state. A KvRestore is first
+    /// admitted, then its data is prepared, then its plan waits for a person's confirmation, and finally the cluster
+    /// switches to the restored data.</summary>
     /// <param name="earlier">The cluster's unfinished KvRestores that are ahead of this KvRestore.</param>
     private async Task<RestoreStep> NextAsync(
         RestoreContext context, IEnumerable<V1KvRestore> earlier, CancellationToken token)
     {
         V1KvRestore restore = context.Restore;
+
+        // A status that was written for another UID, like a confirmation without a plan below, shows that the object
+        // was applied again or restored by a backup tool.
         if (restore.Status.ObservedUid is { } uid && uid != restore.Uid())
             return RestoreStep.Refuse(RestoreAdmission.IsCopy);
         if (FollowSwitch(context) is { } followed)
@@ -165,6 +177,9 @@ public sealed class RestoreReconciler(
             return new RestoreStep(RestorePhase.Withdrawn, "The request was withdrawn. The cluster was not changed.");
         if (restore is { Spec.Confirm: not null, Status.Plan: null })
             return RestoreStep.Refuse(RestoreAdmission.IsCopy);
+
+        // The basis is the state of the cluster for which the restore is prepared. It is set on admission, and the
+        // restore expires if the cluster departs from it.
         if (restore.Status.Basis is null)
             return RestoreAdmission.Check(context, earlier) ?? await AdmitAsync(context, token);
         ObservedRestore observed = RestoreReader.Read(restore);
@@ -207,11 +222,15 @@ public sealed class RestoreReconciler(
     }
 
     /// <summary>Derives a KvRestore's state from the cluster's status, once the cluster has begun to switch to the
-    /// restored data, or once the promotion of a standby can no longer be called off.</summary>
+    /// restored data, or once the promotion of a standby site to a serving cluster can no longer be called
+    /// off.</summary>
     /// <returns>Null if the KvRestore has reached neither of those points.</returns>
     private static RestoreStep? FollowSwitch(RestoreContext context)
     {
         (V1KvRestore restore, ClusterRecord record) = (context.Restore, context.View.Observed.Record);
+
+        // The record is the cluster's status. Its Recovery is the switch that is in progress, and its LastRecovery is
+        // the one that has ended last.
         if (record.Recovery?.RestoreUid == restore.Uid())
             return new RestoreStep(RestorePhase.Switching, context.Layout.Cluster.Status.Message ?? "");
         if (RestoreReader.IsCommitted(restore))
@@ -238,12 +257,17 @@ public sealed class RestoreReconciler(
         return new RestoreStep(isWanted ? RestorePhase.Failed : RestorePhase.Withdrawn, last.Outcome);
     }
 
+    /// <summary>Returns the volumes that the cluster's last restore has taken out of use, which the finished KvRestore
+    /// lists in its status.</summary>
     private static KvOldVolume[] OldVolumesOf(ClusterLayout layout) =>
     [
         .. (layout.Cluster.Status.OldVolumes ?? [])
             .Where(volume => volume.Recovery == layout.Cluster.Status.LastRecovery?.Number),
     ];
 
+    /// <summary>Takes the first step of a KvRestore that may begin. A restore from a surviving member or a standby site
+    /// needs no data prepared, and goes on to its plan. Any other restore enters the phase Preparing, with a basis: the
+    /// state of the cluster for which the data is prepared.</summary>
     private async Task<RestoreStep> AdmitAsync(RestoreContext context, CancellationToken token)
     {
         if (context.From.Survivor is not null)
@@ -272,6 +296,10 @@ public sealed class RestoreReconciler(
         };
     }
 
+    /// <summary>Begins a KvRestore that promotes a standby (a cluster that replays the log backup of a cluster at
+    /// another site) to a serving cluster. The method notes the promotion in the cluster's status, and returns the plan
+    /// for a person to confirm. A switchover (a planned promotion) first waits for new tests of the standby's
+    /// site.</summary>
     private async Task<RestoreStep> AdmitPromotionAsync(RestoreContext context, CancellationToken token)
     {
         string member = StandbyRules.VolumeOf(context.View)!.Member;

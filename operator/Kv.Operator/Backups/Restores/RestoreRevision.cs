@@ -25,6 +25,9 @@ internal static class RestoreRevision
             RecordConverter.ToTime(context.Layout.Cluster.Metadata.CreationTimestamp);
         if (view.Quorum.Holds && !isOfEarlierCluster)
             return RevisionFloor.Above(recorded, view.Now);
+
+        // A lead is the amount by which a revision was ahead of the clock. The estimate uses the largest known lead, so
+        // that it stays above the revisions that clients may have seen.
         long[] leads =
         [
             context.Layout.Cluster.Status.RevisionLead ?? 0,

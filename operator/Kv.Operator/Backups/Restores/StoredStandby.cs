@@ -45,6 +45,8 @@ internal sealed record StoredStandby
     /// there is none.</summary>
     public string PromotabilityMessage { get; private init; } = "";
 
+    /// <summary>Reads from the conditions Following and Promotable whether a standby site keeps up with the log of the
+    /// cluster at the other site, and whether it could replace that cluster.</summary>
     public static StoredStandby Read(V1KvCluster cluster)
     {
         V1Condition? following = StoredConditions.Find(cluster.Status, PromotionSteps.Following);
@@ -59,6 +61,8 @@ internal sealed record StoredStandby
         };
     }
 
+    /// <summary>Translates the condition Promotable, which says whether a standby site could become the serving
+    /// cluster, into a typed value.</summary>
     private static Promotability PromotabilityOf(V1Condition? condition) => condition switch
     {
         { Reason: PromotionSteps.LoginMissing } => Promotability.LacksLogin,

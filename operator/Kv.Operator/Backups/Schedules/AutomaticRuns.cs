@@ -27,6 +27,7 @@ internal sealed class AutomaticRuns(IKubernetesClient client, ISnapshotEvents ev
         if (!isNew || snapshot.GetAnnotation(Names.ClusterUid) != cluster.Uid())
             return false;
 
+        // A label is earned if the operator has asked for a snapshot of that kind under this name.
         string? earned = await FindEarnedLabelAsync(snapshot, cluster.Status, token);
         string[] unearned = [.. Labels.Where(label => label != earned && snapshot.GetLabel(label) is not null)];
         if (unearned.Length == 0)

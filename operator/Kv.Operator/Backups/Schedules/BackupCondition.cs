@@ -33,6 +33,8 @@ internal sealed class BackupCondition(V1KvCluster cluster, DestinationState targ
         if (keys.Lack(target.Recipients))
             return Assessment.False("IdentityMismatch", keys.Mismatch);
 
+        // The cause quotes the problem of the newest snapshot, if it has one. RestoredAt is when the cluster was last
+        // restored, and snapshots from before that time hold data that was replaced.
         string cause = CauseOf(snapshots);
         DateTime? newest = NewestOf(snapshots, schedule.RestoredAt);
         bool isLastSuccessBeforeRestore = schedule.LastSuccess <= schedule.RestoredAt;
@@ -55,6 +57,8 @@ internal sealed class BackupCondition(V1KvCluster cluster, DestinationState targ
         return AssessRecent(snapshots, schedule);
     }
 
+    /// <summary>Turns the assessment of the cluster's scheduled snapshots into the condition BackupReady, marked with
+    /// the cluster's present generation.</summary>
     public V1Condition ToCondition(Assessment assessment)
     {
         V1Condition condition =

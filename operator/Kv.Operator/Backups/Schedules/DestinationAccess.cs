@@ -21,9 +21,9 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
 
     private readonly FolderJobs _jobs = new(client, clock);
 
-    /// <summary>Notes in the schedule's status how far the tests of the destinations' permissions have come.
-    /// AccessChecked lists the attempts that are finished, so that their Jobs do not run again. AccessReported lists
-    /// the settings that have a result, which stays in force while a test is repeated.</summary>
+    /// <summary>Notes in the schedule's status how far the Jobs that test the backup destinations' permissions have
+    /// come. AccessChecked lists the attempts that are finished, so that their Jobs do not run again. AccessReported
+    /// lists the settings that have a result, which stays in force while a test is repeated.</summary>
     public static void Record(KvScheduleStatus status, AccessTest[] tests)
     {
         string[] settled = [.. tests.Where(test => test.Step.Recheck is null).Select(test => test.Attempt)];
@@ -46,6 +46,13 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
             : [first, await CheckAsync(layout, CopyConditionType, spec.CopyTo, found.Copies, token)];
     }
 
+    /// <summary>Starts or follows the Job that tests whether the credentials of one backup destination may write, read,
+    /// list and delete snapshots. No Job runs if the status already has a final result for the present settings, and no
+    /// snapshot has failed since.</summary>
+    /// <param name="type">The type of the condition that reports the result.</param>
+    /// <param name="snapshots">The KvSnapshots for this destination. Each new failure among them repeats the
+    /// test.</param>
+    /// <returns>The result that is in force, with the condition that the caller must save.</returns>
     private async Task<AccessTest> CheckAsync(
         ClusterLayout layout,
         string type,
@@ -54,30 +61,42 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
         CancellationToken token)
     {
         DestinationState target = await DestinationState.ReadAsync(client, new(layout, destination), token);
-        string hash = ShortHash.Of(string.Join(
+
+        // The settings hash covers everything on which the result depends. The attempt ID also changes with each failed
+        // snapshot, because such a failure may mean that a permission was withdrawn.
+        string settingsHash = ShortHash.Of(string.Join(
             '\n', type, target.AccessHash, layout.Spec.Snapshots!.Retention is null, layout.Images.ForJobs));
         V1KvSnapshot? lastFailed =
             snapshots.Where(each => each.Status?.Phase == SnapshotReport.Failed).MaxBy(SnapshotReport.TimeOf);
-        string attempt = ShortHash.Of(hash + lastFailed?.Uid());
+        string attemptId = ShortHash.Of(settingsHash + lastFailed?.Uid());
         AccessTest ToTest(AccessResult result, FolderStep step) =>
-            new(target with { Access = result }, hash, attempt, step);
+            new(target with { Access = result }, settingsHash, attemptId, step);
 
+        // In the saved status, AccessChecked lists the attempts that need no further Job, and AccessReported lists the
+        // settings hashes that have had a result.
         KvScheduleStatus? before = layout.Cluster.Status?.Snapshots;
         var stored = StoredAccess.Read(layout.Cluster, type);
-        if (stored is not null && before?.AccessChecked?.Contains(attempt) == true)
+        if (stored is not null && before?.AccessChecked?.Contains(attemptId) == true)
             return ToTest(stored.Result, new FolderStep(stored.Condition));
 
-        FolderOutcome outcome = await _jobs.RunAsync(layout, destination, attempt, ["check"], token);
+        FolderOutcome outcome = await _jobs.RunAsync(layout, destination, attemptId, ["check"], token);
         FolderStep next = ToStep(layout, type, destination, outcome);
         AccessResult fresh = StoredAccess.Of(next.Condition!).Result;
 
         // While the test is repeated with the same settings, its last result stays in force.
-        bool isRepetition = fresh.Outcome == AccessOutcome.Running && before?.AccessReported?.Contains(hash) == true;
+        bool isRepetition =
+            fresh.Outcome == AccessOutcome.Running && before?.AccessReported?.Contains(settingsHash) == true;
         return isRepetition && stored is not null
             ? ToTest(stored.Result, next with { Condition = stored.Condition })
             : ToTest(fresh, next);
     }
 
+    /// <summary>Turns the state of the Job that tests a backup destination's permissions into the condition to save.
+    /// The destination passes if snapshots can be written and read, and also deleted if the spec has a
+    /// retention.</summary>
+    /// <param name="type">The type of the condition.</param>
+    /// <returns>The condition, with the finished Job to delete if the result is final, or else with the delay before
+    /// the next look.</returns>
     private FolderStep ToStep(
         ClusterLayout layout, string type, SnapshotDestination destination, FolderOutcome outcome)
     {

@@ -74,8 +74,8 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
     }
 
     /// <summary>Whether a cluster's backup folder needs a first search for another cluster's snapshots. It does if the
-    /// cluster has had no scheduled snapshot and no recovery yet, and has started from copied volumes or without any
-    /// data.</summary>
+    /// cluster has had no successful scheduled snapshot and no restore yet, and has started from copied volumes or
+    /// without any data.</summary>
     private static bool NeedsFirstSearch(ClusterLayout layout, KvClusterStatus status)
     {
         if (status.Snapshots?.LastSuccess is not null || status.LastRecovery is not null)
@@ -85,6 +85,10 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
         return layout.RestoredFrom is null && SnapshotLineage.WasFormedBy(layout, layout.Uid);
     }
 
+    /// <summary>Advances the search for another cluster's snapshots in the folder of this cluster's snapshot schedule,
+    /// if a search is due. Existing KvSnapshot objects may give the answer. Otherwise a Job looks for files that are
+    /// older than the KvCluster.</summary>
+    /// <param name="stored">The result of the last search, which is returned while there is no new result.</param>
     private async Task<DestinationCheck> AdvanceAsync(
         ClusterLayout layout, StoredForeignBackups stored, string jobName, CancellationToken cancellationToken)
     {
@@ -120,6 +124,8 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
             : waiting;
     }
 
+    /// <summary>Reads the result of the Job that searches the backup folder for another cluster's snapshots.</summary>
+    /// <returns>Null if the Job is still running, or was stuck and has been deleted so that it starts again.</returns>
     private async Task<DestinationCheck?> ReadAsync(BackupFolder folder, V1Job job, CancellationToken cancellationToken)
     {
         V1KvCluster cluster = folder.Layout.Cluster;
@@ -166,6 +172,8 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
             : null;
     }
 
+    /// <summary>Reports that the backup folder holds another cluster's snapshots. The message names the newest of them,
+    /// and says that this cluster's snapshots go to a subfolder.</summary>
     private DestinationCheck Found(V1KvCluster cluster, Listing listing)
     {
         string newest = $"The newest of {listing.Count} is {listing.Location}, from {listing.Time:u}.";

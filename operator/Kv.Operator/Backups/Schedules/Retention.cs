@@ -16,29 +16,36 @@ public static class Retention
 {
     private const int FailedMax = 3;
 
+    /// <summary>Returns the finished snapshots that are to be deleted: the stored snapshots that neither keepLast,
+    /// keepFor nor a bucket's lock keeps, and all failed snapshots except the newest three.</summary>
+    /// <param name="retention">The spec's retention rules; null to delete only failed snapshots.</param>
     public static IReadOnlyList<V1KvSnapshot> Expired(
         IEnumerable<V1KvSnapshot> snapshots, SnapshotRetention? retention, DateTimeOffset now)
     {
-        V1KvSnapshot[] over =
+        V1KvSnapshot[] finished =
         [
             .. snapshots.Where(each => SnapshotReport.IsOver(each) && each.DeletionTimestamp() is null)
                 .OrderByDescending(SnapshotReport.TimeOf).ThenByDescending(each => each.Name(), StringComparer.Ordinal),
         ];
-        IEnumerable<V1KvSnapshot> failed = over.Where(each => !SnapshotReport.IsWhole(each)).Skip(FailedMax);
+
+        // A snapshot is whole if its file was stored completely, whether or not it could be verified.
+        IEnumerable<V1KvSnapshot> failed = finished.Where(each => !SnapshotReport.IsWhole(each)).Skip(FailedMax);
         if (retention is null or { KeepLast: null, KeepFor: null })
             return [.. failed];
 
         DateTime? oldest = DurationText.Parse(retention.KeepFor) is { } span ? (now - span).UtcDateTime : null;
         int keepLast = Math.Max(1, retention.KeepLast ?? 1);
-        V1KvSnapshot? lastKept = Counted(over).ElementAtOrDefault(keepLast - 1);
+        V1KvSnapshot? lastKept = Counted(finished).ElementAtOrDefault(keepLast - 1);
         IEnumerable<V1KvSnapshot> aged = OlderThan(lastKept).Where(SnapshotReport.IsWhole);
 
-        V1KvSnapshot? lastUnconfirmed = over.Where(each => SnapshotReport.IsUnconfirmed(each) && !IsRestored(each))
+        // An unconfirmed snapshot is whole, but no member has confirmed its hash. Such snapshots push no verified
+        // snapshot out, so they have a limit of their own, or they would pile up.
+        V1KvSnapshot? lastUnconfirmed = finished.Where(each => SnapshotReport.IsUnconfirmed(each) && !IsRestored(each))
             .ElementAtOrDefault(Math.Max(FailedMax, keepLast) - 1);
         IEnumerable<V1KvSnapshot> surplus = OlderThan(lastUnconfirmed).Where(SnapshotReport.IsUnconfirmed);
         return [.. failed, .. aged.Union(surplus).Where(each => !IsKeptByTime(each))];
 
-        IEnumerable<V1KvSnapshot> OlderThan(V1KvSnapshot? last) => over.SkipWhile(each => each != last).Skip(1);
+        IEnumerable<V1KvSnapshot> OlderThan(V1KvSnapshot? last) => finished.SkipWhile(each => each != last).Skip(1);
         bool IsKeptByTime(V1KvSnapshot each) =>
             SnapshotReport.TimeOf(each) >= oldest || each.Status.LockedUntil >= now.UtcDateTime;
     }

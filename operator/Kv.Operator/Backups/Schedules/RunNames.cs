@@ -51,6 +51,8 @@ internal static partial class RunNames
     public static int CopyNumberOf(V1KvSnapshot copy) =>
         ushort.TryParse(copy.Name().Split("-copy")[^1], out ushort number) ? number : 1;
 
+    /// <summary>Returns why the schedule has taken a snapshot, such as for a retry or after a restore. That reason is
+    /// stored only as a letter in the ending of the snapshot's name.</summary>
     public static RunKind KindOf(V1KvSnapshot snapshot)
     {
         string letter = RunEnding().Match(snapshot.Name()).Groups["kind"].Value;

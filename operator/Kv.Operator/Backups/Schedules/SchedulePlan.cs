@@ -55,6 +55,8 @@ internal sealed record SchedulePlan(
         // Note what has become of the earlier runs.
         V1KvSnapshot[] snapshots = found.Scheduled;
         status.Since ??= now.UtcDateTime;
+
+        // Current is the name of the snapshot that the schedule is taking, or must create next.
         status.Current = CurrentOf(status, found, spec.Destination);
         status.LastSuccess = new[] { status.LastSuccess, BackupCondition.NewestOf(snapshots) }.Max();
 
@@ -127,6 +129,8 @@ internal sealed record SchedulePlan(
         return (null, problem);
     }
 
+    /// <summary>Parses a cron expression, and returns either the schedule or the message that says why it is
+    /// invalid.</summary>
     private static (CronSchedule? Cron, string? Problem) Parse(string schedule, string? timeZone)
     {
         try
@@ -194,6 +198,7 @@ internal sealed record SchedulePlan(
     private static void Start(
         V1KvCluster cluster, CronSchedule cron, KvScheduleStatus status, bool mayStart, DateTimeOffset now)
     {
+        // LastRestoreRun is the number of the last restore that has had its extra snapshot.
         if (cluster.Status?.LastRecovery is { Restored: true, Number: { } number } restore &&
             number != status.LastRestoreRun)
         {

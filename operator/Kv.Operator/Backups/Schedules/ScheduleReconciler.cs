@@ -35,6 +35,9 @@ public sealed class ScheduleReconciler(
     /// <summary>Whether a condition of a KvCluster is one of those that this reconciler owns.</summary>
     public static bool Writes(V1Condition condition) => OwnConditions.Contains(condition.Type);
 
+    /// <summary>Runs one pass of a cluster's snapshot schedule, which creates the KvSnapshots that are due and deletes
+    /// the expired ones. If the spec has no schedule, the pass only clears the schedule's status and
+    /// conditions.</summary>
     /// <returns>The delay before the next reconcile; null if the cluster needs no further reconcile.</returns>
     /// <exception cref="KubernetesException">The API server rejected a request; retry later.</exception>
     public async Task<TimeSpan?> ReconcileAsync(string @namespace, string name, CancellationToken cancellationToken)
@@ -56,6 +59,10 @@ public sealed class ScheduleReconciler(
         return await AdvanceAsync(new ClusterLayout(cluster, defaults), cancellationToken);
     }
 
+    /// <summary>Does the work of a cluster's snapshot schedule: tests the destinations, saves the next run and the
+    /// health of the backups in the status, creates the KvSnapshots and copies that are due, and deletes the expired
+    /// ones.</summary>
+    /// <returns>The delay before the next reconcile.</returns>
     private async Task<TimeSpan?> AdvanceAsync(ClusterLayout layout, CancellationToken token)
     {
         // 1. Read the snapshots and the keys, and test the access to the destinations.
@@ -71,6 +78,9 @@ public sealed class ScheduleReconciler(
         // 2. Plan the snapshots and their copies, and advance the Jobs that look into the destination.
         var plan = SchedulePlan.Make(cluster, snapshots, target, keys, clock.GetUtcNow());
         DestinationAccess.Record(plan.Status, tests);
+
+        // The search looks for another cluster's snapshots in the folder, and the import creates KvSnapshots for files
+        // that already exist there.
         DestinationCheck search = await _foreign.CheckAsync(layout, target, plan.Status, token);
         FolderStep import = await _import.AdvanceAsync(layout, target, plan.Status, token);
         FolderStep[] steps = [.. tests.Select(test => test.Step), import];
@@ -104,6 +114,9 @@ public sealed class ScheduleReconciler(
         return steps.Select(step => step.Recheck).Append(delay).Min();
     }
 
+    /// <summary>Returns the delay before the snapshot schedule's next reconcile. The delay ends when a snapshot is due
+    /// or becomes too old, or when the Secrets must be read again, because the operator does not watch them. It is at
+    /// least one second.</summary>
     private TimeSpan PauseAfter(SchedulePlan plan, ScheduledCopies copies, V1KvCluster cluster)
     {
         DateTimeOffset now = clock.GetUtcNow();
@@ -114,6 +127,10 @@ public sealed class ScheduleReconciler(
         return next - now > Soon ? next - now : Soon;
     }
 
+    /// <summary>Deletes the KvSnapshots that the schedule no longer wants: pending ones that name an earlier
+    /// destination, and those that retention has expired, unless something still needs them.</summary>
+    /// <param name="spared">The newest snapshots that the present private keys can decrypt, which are kept even if they
+    /// have expired.</param>
     private async Task DeleteUnwantedAsync(
         ClusterLayout layout,
         SchedulePlan plan,
@@ -168,6 +185,8 @@ public sealed class ScheduleReconciler(
         await client.DeleteAsync(snapshot, cancellationToken);
     }
 
+    /// <summary>Creates the KvSnapshot for the schedule's current run, under the name that the schedule's status has
+    /// recorded for that run.</summary>
     private async Task MakeAsync(V1KvCluster cluster, KvScheduleStatus status, CancellationToken cancellationToken)
     {
         SnapshotScheduleSpec spec = cluster.Spec.Snapshots!;
@@ -200,6 +219,8 @@ public sealed class ScheduleReconciler(
         await CreateAsync(cluster, snapshot, cancellationToken);
     }
 
+    /// <summary>Creates a KvSnapshot for the cluster's schedule, and announces it in an event. An existing KvSnapshot
+    /// of that name is no error, so the call is safe to repeat.</summary>
     private async Task CreateAsync(V1KvCluster cluster, V1KvSnapshot snapshot, CancellationToken cancellationToken)
     {
         try

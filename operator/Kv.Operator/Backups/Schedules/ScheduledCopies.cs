@@ -33,6 +33,10 @@ internal sealed record ScheduledCopies(
     /// copy.</summary>
     public bool IsUpToDate { get; private init; } = true;
 
+    /// <summary>Decides, without making any request, whether the newest verified scheduled snapshot must be copied to
+    /// the second destination (spec.snapshots.copyTo), and which copies are to be deleted.</summary>
+    /// <param name="source">The schedule's first destination, which holds the originals.</param>
+    /// <param name="target">The second destination; null if the spec names none.</param>
     public static ScheduledCopies Plan(
         ClusterLayout layout,
         ClusterSnapshots found,
@@ -102,6 +106,10 @@ internal sealed record ScheduledCopies(
         return haveSettingsChanged || target.RetryTimeOf(copy, RunNames.CopyNumberOf(copy) - 1) <= now.UtcDateTime;
     }
 
+    /// <summary>Builds the KvSnapshot that copies a scheduled snapshot to the second destination.</summary>
+    /// <param name="of">The snapshot to copy.</param>
+    /// <param name="to">The second destination.</param>
+    /// <param name="nth">1 for the snapshot's first copy, and a higher number for each repetition.</param>
     private static V1KvSnapshot Build(ClusterLayout layout, V1KvSnapshot of, SnapshotDestination to, int nth) => new()
     {
         Metadata = new V1ObjectMeta

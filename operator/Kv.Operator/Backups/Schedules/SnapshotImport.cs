@@ -47,6 +47,7 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
         FolderStep Report(string value, string reason, string text) => new(StatusWriter.Condition(
             layout.Cluster, ConditionType, new Assessment(value, reason, place + text), clock.GetUtcNow().UtcDateTime));
 
+        // ImportedUpTo is the path of the last file of the previous page, after which the listing continues.
         string? after = stored.HasBegun ? layout.Cluster.Status.Snapshots?.ImportedUpTo : null;
         status.ImportedUpTo = after;
 
@@ -74,8 +75,9 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
         return step with { Finished = outcome.Job };
     }
 
-    /// <summary>Builds the KvSnapshot for a listed file. Returns null if the file is not a complete snapshot, or if no
-    /// KvSnapshot can have written it.</summary>
+    /// <summary>Builds the KvSnapshot for a snapshot file that a Job has found in the backup folder, so that the file
+    /// can be restored and managed like any other snapshot. Returns null if the file is not a complete snapshot, or if
+    /// no KvSnapshot can have written it.</summary>
     private static V1KvSnapshot? Build(ClusterLayout layout, Entry entry)
     {
         Match path = Regex.Match(entry.Path, PathPattern);
@@ -104,6 +106,9 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
             StartedAt = entry.Time.UtcDateTime,
             CompletedAt = entry.Time.UtcDateTime,
         };
+
+        // The API server drops the status of a new object. So the status goes into an annotation, from which the
+        // snapshot's controller rebuilds it. The UID above is only a placeholder for that annotation.
         snapshot.SetAnnotation(SnapshotNames.Record, SnapshotRecord.UpdateOf(snapshot)!);
         snapshot.SetLabel(Names.ManagedBy, Names.FieldManager);
 
@@ -111,6 +116,8 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
         // would take a new snapshot instead of adopting the file.
         if (SnapshotRecord.Read(snapshot) is null)
             return null;
+
+        // Only a scheduled snapshot from this cluster's own history falls under this cluster's retention.
         if (RunNames.IsOfSchedule(name, layout.Name) && entry.Owner is not null && IsInherited(layout, snapshot))
         {
             snapshot.SetLabel(SnapshotNames.ScheduleLabel, layout.Name);
@@ -146,6 +153,7 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
 
     private static string FolderOf(string path) => path[..(path.LastIndexOf('/') + 1)];
 
+    /// <summary>Creates the KvSnapshot for an imported file, unless a KvSnapshot of that name already exists.</summary>
     private async Task CreateAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken)
     {
         try

@@ -36,6 +36,8 @@ internal sealed record StoredForeignBackups(ForeignSearch Result, bool IsCurrent
     public const string ConditionType = ConditionTypes.ForeignBackups;
     public const string RunningReason = "Checking";
 
+    /// <summary>Reads from the condition ForeignBackups whether the folder of the cluster's scheduled snapshots holds
+    /// another cluster's snapshots, and whether that result is about the present destination.</summary>
     public static StoredForeignBackups Read(V1KvCluster cluster)
     {
         V1Condition? condition = StoredConditions.Find(cluster.Status, ConditionType);

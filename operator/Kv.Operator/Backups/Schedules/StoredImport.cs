@@ -16,6 +16,8 @@ internal sealed record StoredImport(bool HasBegun, bool IsComplete, V1Condition?
 {
     public const string ConditionType = ConditionTypes.SnapshotsImported;
 
+    /// <summary>Reads from the cluster's status whether the import, which creates KvSnapshots for existing files, has
+    /// begun or is complete for this destination.</summary>
     public static StoredImport Read(V1KvCluster cluster, SnapshotDestination destination)
     {
         V1Condition? condition = StoredConditions.Find(cluster.Status, ConditionType);

@@ -60,6 +60,7 @@ internal sealed class SnapshotAdoption(
     /// <returns>The requeue delay.</returns>
     public async Task<TimeSpan?> BeginAsync(V1KvSnapshot snapshot, string? owner, CancellationToken cancellationToken)
     {
+        // The record is the copy of the earlier status in the KvSnapshot's annotation, which backup tools keep.
         var record = SnapshotRecord.RecordToRestore(snapshot);
         KvSnapshotStatus status = record?.Status ?? new KvSnapshotStatus
         {
@@ -111,12 +112,19 @@ internal sealed class SnapshotAdoption(
         return Recheck;
     }
 
+    /// <summary>Copies the progress or the result of the Job that checks an existing snapshot file into the status of a
+    /// KvSnapshot that a backup tool has restored. A Job that has ended is deleted, so that the next one can start if
+    /// the file is still to be verified.</summary>
+    /// <returns>The requeue delay.</returns>
     private async Task<TimeSpan?> FollowCheckJobAsync(
         V1KvSnapshot snapshot, V1Job job, CancellationToken cancellationToken)
     {
         JobResult result = await _jobs.ReadAsync(job, cancellationToken);
         V1JobCondition? failed =
             await _jobs.EndIfLateAsync(job, result, SnapshotJob.DeadlineOf(snapshot), cancellationToken);
+
+        // Only a Job that has read the whole file reports a revision. A first Job may instead only learn the file's
+        // owner (the UID of the KvSnapshot that wrote it), which a second Job then needs to verify the file.
         if (result.Revision is not null)
         {
             string message = $"The existing snapshot of revision {result.Revision} is verified.";
@@ -147,6 +155,10 @@ internal sealed class SnapshotAdoption(
         return AtOnce;
     }
 
+    /// <summary>Returns why the Job that checks a restored KvSnapshot's existing file has failed: the file is missing
+    /// or belongs to another KvSnapshot, or it could not be verified. The result is null if the Job has not
+    /// failed.</summary>
+    /// <param name="failed">The Job's failure condition; null if it has none.</param>
     private static Assessment? FailureOf(V1KvSnapshot snapshot, V1JobCondition? failed, JobResult result)
     {
         string location = SnapshotStorage.Of(snapshot).Location;
@@ -164,6 +176,8 @@ internal sealed class SnapshotAdoption(
             : null;
     }
 
+    /// <summary>Returns when the operator asked for an automatic snapshot, from the KvSnapshot's annotations; null if
+    /// they name no valid time.</summary>
     private static DateTime? RequestTimeOf(V1KvSnapshot snapshot) => DateTimeOffset.TryParse(
         snapshot.GetAnnotation(SnapshotNames.ScheduledAt) ?? snapshot.GetAnnotation(SnapshotNames.AskedAt),
         CultureInfo.InvariantCulture,

@@ -52,6 +52,9 @@ public sealed class SnapshotReconciler(
         snapshot.Spec.DeletionPolicy == SnapshotDeletion.Delete &&
         (Deletions is null || await Deletions.NeedsFinalizersAsync(snapshot.Namespace() ?? "", cancellationToken));
 
+    /// <summary>Takes the next step for one KvSnapshot: starts or follows the Job that takes the snapshot, or reports
+    /// why that Job cannot start. The method also handles the deletion of the KvSnapshot, and rebuilds a status that
+    /// was lost when a backup tool restored the object.</summary>
     /// <returns>The requeue delay; null for no requeue.</returns>
     /// <exception cref="KubernetesException">The API server rejected a request; retry later.</exception>
     public async Task<TimeSpan?> ReconcileAsync(string @namespace, string name, CancellationToken cancellationToken)
@@ -69,6 +72,8 @@ public sealed class SnapshotReconciler(
 
         V1KvCluster? cluster = await client.GetAsync<V1KvCluster>(snapshot.Spec.Cluster, @namespace, cancellationToken);
         var layout = new ClusterLayout(cluster ?? new V1KvCluster(), defaults);
+
+        // Adoption means that the KvSnapshot takes over an existing file instead of taking a new snapshot.
         if (SnapshotRecord.AwaitsAdoption(snapshot) || SnapshotAdoption.LooksRestored(snapshot, cluster))
             return await Adoption.BeginAsync(snapshot, owner: null, cancellationToken);
         if (SnapshotReport.IsOver(snapshot))
@@ -135,9 +140,13 @@ public sealed class SnapshotReconciler(
         return true;
     }
 
+    /// <summary>Starts the Job that takes a snapshot, or that copies another snapshot's file, for a KvSnapshot whose
+    /// prerequisites are met. The file's location is chosen and saved in the status first.</summary>
+    /// <returns>The requeue delay; null if the snapshot has waited past its deadline, and has failed.</returns>
     private async Task<TimeSpan?> StartJobAsync(
         V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken)
     {
+        // An earlier KvSnapshot of the same name may still be cleaned up, which would delete the new file.
         if (Deletions?.IsPending(snapshot) == true)
             return Soon;
         V1Job? deleteJob =
@@ -148,6 +157,8 @@ public sealed class SnapshotReconciler(
             return await ReportPendingAsync(snapshot, "ForeignObject", message, cancellationToken);
         }
 
+        // A scheduled snapshot waits for the search for another cluster's snapshots in its folder, because the result
+        // decides whether it goes to a subfolder.
         if (snapshot.GetLabel(SnapshotNames.ScheduleLabel) is not null && ForeignBackups.IsUndecided(layout))
             return Soon;
 
@@ -205,6 +216,8 @@ public sealed class SnapshotReconciler(
         }
 
         JobResult result = await _jobs.ReadAsync(job, cancellationToken);
+
+        // Only a Job that has stored the whole snapshot reports a revision.
         if (result.Revision is not null)
         {
             await FinishAsync(snapshot, result, cancellationToken);
@@ -223,6 +236,7 @@ public sealed class SnapshotReconciler(
                 return Soon;
         }
 
+        // The Job has found a file at the snapshot's location that another KvSnapshot has written.
         if (result.OtherOwner is { } owner)
             return await ResolveCollisionAsync(snapshot, cluster, job, owner, cancellationToken);
         string? problem = result.Problem ?? (result.HasPods ? null : snapshot.Status?.JobProblem);

@@ -10,6 +10,9 @@ namespace Kv.Operator.Backups.Snapshots;
 /// <summary>Writes a snapshot's status and its <see cref="SnapshotRecord"/>, and publishes their events.</summary>
 internal sealed class SnapshotStatusWriter(IKubernetesClient client, ISnapshotEvents events, TimeProvider clock)
 {
+    /// <summary>Saves a KvSnapshot's status with the given phase, reason and message, and returns the saved object. The
+    /// other fields keep their stored values.</summary>
+    /// <param name="fill">Sets further fields of the status before it is saved.</param>
     public Task<V1KvSnapshot> ReportAsync(
         V1KvSnapshot snapshot,
         string phase,
@@ -60,6 +63,9 @@ internal sealed class SnapshotStatusWriter(IKubernetesClient client, ISnapshotEv
         });
     }
 
+    /// <summary>Saves a KvSnapshot's status if it has changed, and publishes an event if its reason is new. The status
+    /// is then also copied into an annotation, because backup tools keep annotations but drop the status.</summary>
+    /// <returns>The KvSnapshot as it is stored afterwards.</returns>
     public async Task<V1KvSnapshot> WriteAsync(
         V1KvSnapshot snapshot, KvSnapshotStatus status, CancellationToken cancellationToken)
     {

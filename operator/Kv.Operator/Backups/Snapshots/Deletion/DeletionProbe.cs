@@ -50,6 +50,8 @@ internal static class DeletionProbe
         }
     }
 
+    /// <summary>Infers from the API server's refusal to create a copy of a deleted object whether the CRD, the
+    /// namespace or only the object itself is being deleted. Returns null if the refusal does not show that.</summary>
     private static DeletionScope? ScopeOf(KubernetesException refused)
     {
         if (refused.Status.Message?.Contains(DefinitionTerminating, StringComparison.Ordinal) == true)

@@ -80,6 +80,10 @@ internal sealed class DeletionWithFinalizer(
             : null;
     }
 
+    /// <summary>Checks whether a deleted KvSnapshot's file must be kept. It is kept if the KvSnapshot may have been
+    /// deleted only as a side effect of another deletion, or if the cluster does not allow a Job to contact the file's
+    /// bucket.</summary>
+    /// <returns>The reason, as a clause; null if the file may be deleted.</returns>
     private async Task<string?> FindReasonToKeepAsync(
         V1KvSnapshot snapshot, V1KvCluster? cluster, CancellationToken cancellationToken)
     {
@@ -114,6 +118,9 @@ internal sealed class DeletionWithFinalizer(
         return true;
     }
 
+    /// <summary>Starts or follows the Job that deletes a deleted KvSnapshot's file. No Job starts while the bucket
+    /// locks the file, or while the credentials are missing.</summary>
+    /// <returns>The requeue delay; null once the file is gone and the finalizer is removed.</returns>
     private async Task<TimeSpan?> DeleteAsync(
         V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken)
     {
@@ -134,6 +141,9 @@ internal sealed class DeletionWithFinalizer(
         return Recheck;
     }
 
+    /// <summary>Reads the state of the Job that deletes a snapshot's file, and reports it in an event. Once the Job has
+    /// succeeded, the KvSnapshot's finalizer is removed.</summary>
+    /// <returns>The requeue delay; null once the finalizer is removed.</returns>
     private async Task<TimeSpan?> FollowAsync(V1KvSnapshot snapshot, V1Job job, CancellationToken cancellationToken)
     {
         if (!job.IsOwnedBy(snapshot))
@@ -167,6 +177,8 @@ internal sealed class DeletionWithFinalizer(
         return TimeSpan.FromMinutes(10);
     }
 
+    /// <summary>Publishes a warning that a snapshot's file cannot be deleted, and returns the delay before the next
+    /// attempt.</summary>
     private TimeSpan ReportBlocked(V1KvSnapshot snapshot, string cause)
     {
         events.Publish(snapshot, isWarning: true, "DeletionBlocked",
@@ -175,6 +187,8 @@ internal sealed class DeletionWithFinalizer(
         return Recheck;
     }
 
+    /// <summary>Removes the operator's finalizer, so that Kubernetes can finish deleting the KvSnapshot.</summary>
+    /// <returns>Always null, which the callers return to say that no requeue is needed.</returns>
     private async Task<TimeSpan?> RemoveFinalizerAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken)
     {
         V1KvSnapshot changed = KubernetesJson.Clone(snapshot);

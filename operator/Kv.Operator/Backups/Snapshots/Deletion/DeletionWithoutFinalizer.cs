@@ -182,6 +182,9 @@ public sealed class DeletionWithoutFinalizer(
         return usesSameFile ? "the KvSnapshot was created again" : null;
     }
 
+    /// <summary>Starts the Job that deletes the file of a KvSnapshot that no longer exists, unless the file's claim is
+    /// gone too. The Job has no owner, so that it is not garbage-collected. It carries the KvSnapshot in an annotation,
+    /// so that a restarted operator can still report on the Job and retry it.</summary>
     private async Task CreateJobAsync(V1KvSnapshot snapshot, string name, CancellationToken cancellationToken)
     {
         var destinationProblem = await _prerequisites.FindAtDestinationAsync(snapshot, cancellationToken);
@@ -210,6 +213,8 @@ public sealed class DeletionWithoutFinalizer(
     private Task<V1KvCluster?> ClusterOfAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken) =>
         client.GetAsync<V1KvCluster>(snapshot.Spec.Cluster, snapshot.Namespace(), cancellationToken);
 
+    /// <summary>Returns the deleted KvSnapshot whose file a Job deletes, from the Job's annotation; null for any other
+    /// kind of Job.</summary>
     private static V1KvSnapshot? SnapshotOf(V1Job job)
     {
         if (job.GetAnnotation(DeletedSnapshot) is not { } json)

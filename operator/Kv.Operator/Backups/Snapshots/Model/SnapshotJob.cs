@@ -34,6 +34,8 @@ public static class SnapshotJob
     /// again once it has expired, so this time is also the retry delay.</summary>
     private const int DeletedTtlSeconds = 300;
 
+    /// <summary>Builds the Job that takes a snapshot from one of the cluster's voting members, and stores it in the
+    /// KvSnapshot's destination.</summary>
     public static V1Job Take(V1KvSnapshot snapshot, ClusterLayout layout)
     {
         var storage = SnapshotStorage.Of(snapshot);
@@ -105,6 +107,8 @@ public static class SnapshotJob
         return job;
     }
 
+    /// <summary>Builds the Job that deletes a snapshot's file. If the bucket still locks the file, the Job reports that
+    /// as its result instead of failing.</summary>
     public static V1Job Delete(V1KvSnapshot snapshot, ClusterLayout layout)
     {
         var storage = SnapshotStorage.Of(snapshot);
@@ -131,6 +135,7 @@ public static class SnapshotJob
             return job;
         }
 
+        // An older image has no verify command, so it gets a substitute command that checks the existing file.
         container.Args =
             [.. JobPhrases.VerifyCommand(storage.Url), $"--scratch={ScratchFolder}", .. SharedFlags(snapshot, storage)];
         AcceptUnconfirmed(job);
@@ -178,6 +183,8 @@ public static class SnapshotJob
     private static void AcceptUnconfirmed(V1Job job) => job.Spec.Template.Spec.Containers[0].Env.Add(
         new V1EnvVar { Name = "KV_SNAPSHOT_UNCONFIRMED_IS_RESULT", Value = "true" });
 
+    /// <summary>Returns the flags that all Jobs on a snapshot's file need. The owner is the UID of the KvSnapshot that
+    /// wrote the file, and keeps a Job from changing another KvSnapshot's file.</summary>
     private static string[] SharedFlags(V1KvSnapshot snapshot, SnapshotStorage storage) =>
     [
         $"--owner={snapshot.Status?.Owner ?? snapshot.Uid()}",
@@ -195,6 +202,8 @@ public static class SnapshotJob
             yield return $"--recipient={string.Join(',', encryption.Recipients)}";
     }
 
+    /// <summary>Builds the part that all Jobs on a snapshot's file share: the KvSnapshot as the owner, the retries, and
+    /// the access to the destination. The caller adds the command.</summary>
     private static V1Job BuildJob(V1KvSnapshot snapshot, ClusterLayout layout, SnapshotStorage storage, string name)
     {
         V1Job job = ToolJob.Build(layout, snapshot, name, snapshot.Spec.ServiceAccountName);

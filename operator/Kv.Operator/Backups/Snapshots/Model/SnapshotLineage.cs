@@ -9,12 +9,17 @@ namespace Kv.Operator.Backups.Snapshots.Model;
 /// namespace. The KvCluster's UID is only a hint, because it changes when a backup tool restores the object.</summary>
 internal static class SnapshotLineage
 {
+    /// <summary>Whether a snapshot belongs to this cluster, and not to another cluster that has or had the same name.
+    /// The cluster ID decides where it can, because the KvCluster's UID changes when a backup tool restores the
+    /// object.</summary>
     public static bool IsOf(V1KvSnapshot snapshot, ClusterLayout layout)
     {
         V1KvCluster cluster = layout.Cluster;
         if (snapshot.Spec.Cluster != cluster.Name() || OtherNamespaceOf(snapshot) is not null)
             return false;
         string? clusterId = cluster.Status?.ClusterId;
+
+        // ImportedInto names the cluster that has found the existing file in its folder, and has taken it over.
         if (clusterId is not null && snapshot.GetAnnotation(SnapshotNames.ImportedInto) == clusterId)
             return true;
         string? uid = snapshot.GetAnnotation(Names.ClusterUid);
@@ -49,6 +54,8 @@ internal static class SnapshotLineage
             return $"the KvSnapshot is a copy from the namespace {origin}";
         if (snapshot.Status?.Restored != true)
             return null;
+
+        // A snapshot is whole if its file was stored completely, even if no member has confirmed its hash.
         if (!SnapshotReport.IsWhole(snapshot))
             return "the KvSnapshot was restored, and its file is not verified";
         return IsOf(snapshot, layout) && SnapshotJob.ReadyMembers(layout.Cluster).Count > 0

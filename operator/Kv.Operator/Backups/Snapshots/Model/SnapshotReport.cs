@@ -43,6 +43,8 @@ public static class SnapshotReport
     /// <summary>Whether the snapshot's file is whole, but its hash could not be compared with a member's.</summary>
     public static bool IsUnconfirmed(V1KvSnapshot snapshot) => snapshot.Status is { Phase: Done, Verified: false };
 
+    /// <summary>Whether the snapshot's file was stored completely, whether or not a member has confirmed its
+    /// hash.</summary>
     public static bool IsWhole(V1KvSnapshot snapshot) => IsGood(snapshot) || IsUnconfirmed(snapshot);
 
     /// <summary>Whether a Job of this KvSnapshot object has verified the file. A status that was restored from a backup
@@ -60,6 +62,9 @@ public static class SnapshotReport
         return KubernetesJson.Serialize(snapshot.Spec.Destination) != KubernetesJson.Serialize(destination);
     }
 
+    /// <summary>Builds a KvSnapshot's next status, without saving it. The result is a copy of the present status with
+    /// the given phase and message, and with the times and the conditions Ready and Stalled that follow from
+    /// them.</summary>
     public static KvSnapshotStatus Make(
         V1KvSnapshot snapshot, string phase, string reason, string message, DateTimeOffset now)
     {

@@ -11,11 +11,19 @@ namespace Kv.Operator.Backups.Snapshots.Model;
 /// deleted.</summary>
 internal static class SnapshotUsage
 {
+    /// <summary>Whether a cluster still has to read this snapshot, either to restore from it or to start from it for
+    /// the first time. Retention must not delete such a snapshot.</summary>
     public static bool IsReadBy(V1KvCluster cluster, V1KvSnapshot snapshot)
     {
         string name = snapshot.Name();
+
+        // A recovery replaces the data of an existing cluster. The status names its snapshot once it has begun, and the
+        // recover annotation names it while the recovery is only requested.
         bool isSourceOfRecovery = cluster.Status?.Recovery?.Snapshot == name ||
             RecoveryRequest.Read(cluster.GetAnnotation(Names.Recover))?.From.Snapshot?.Name == name;
+
+        // A cluster without an ID has not formed yet. Its spec can name the snapshot to start from either by the
+        // KvSnapshot's name or by the file's location.
         bool awaitsBootstrap = cluster.Status?.ClusterId is null && cluster.DeletionTimestamp() is null;
         SnapshotSource? source = awaitsBootstrap ? cluster.Spec.Bootstrap?.FromSnapshot : null;
         return isSourceOfRecovery || source?.Name == name || IsAt(source?.Location, snapshot);

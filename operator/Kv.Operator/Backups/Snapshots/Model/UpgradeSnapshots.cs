@@ -52,6 +52,10 @@ public static class UpgradeSnapshots
             : null;
     }
 
+    /// <summary>Builds the KvSnapshot that the operator takes before an upgrade or a hibernation.</summary>
+    /// <param name="at">When the operator asked for the snapshot. This time and the KvCluster's UID are stored in
+    /// annotations, by which the operator later recognizes the KvSnapshot as the one it asked for.</param>
+    /// <param name="label">The key of the label that decides in which group retention counts the snapshot.</param>
     private static V1KvSnapshot Build(
         ClusterLayout layout, string name, DateTimeOffset at, string label, SnapshotDestination destination)
     {
@@ -83,21 +87,32 @@ public static class UpgradeSnapshots
         };
     }
 
+    /// <summary>Summarizes the KvSnapshot that must precede an upgrade or a hibernation, for the rules that decide
+    /// whether to go on, to wait, or to take the snapshot again.</summary>
+    /// <param name="askedAt">When the operator asked for the snapshot, according to the cluster's status.</param>
+    /// <param name="destination">The destination that the cluster's spec names for the snapshot now.</param>
     private static ObservedUpgradeSnapshot Read(
         V1KvSnapshot snapshot, ClusterLayout layout, DateTimeOffset askedAt, SnapshotDestination destination)
     {
+        // A KvSnapshot with the right name may stem from an earlier request, an earlier cluster or a user. It is ours
+        // only if its annotations name this KvCluster and this very request.
         bool isOurs = snapshot.GetAnnotation(Names.ClusterUid) == layout.Uid &&
             snapshot.GetAnnotation(SnapshotNames.AskedAt) == TimeConverter.ToText(askedAt.UtcDateTime);
+
+        // A KvSnapshot that is being deleted counts as ended and as not verified, because its file may soon be gone.
         bool isOver = SnapshotReport.IsOver(snapshot) || snapshot.DeletionTimestamp() is not null;
-        bool isGood = SnapshotReport.IsGood(snapshot) && snapshot.DeletionTimestamp() is null;
+        bool isVerified = SnapshotReport.IsGood(snapshot) && snapshot.DeletionTimestamp() is null;
+
+        // The snapshot waits if a prerequisite is missing, or if its Job has a problem but has not failed yet. If that
+        // problem is an image that cannot be pulled, the message has the kubelet's reason in parentheses.
         bool isWaiting = snapshot.Status is { Phase: SnapshotReport.Pending } or { JobProblem: not null };
-        bool hasProblem = (isOver && !isGood) || isWaiting;
+        bool hasProblem = (isOver && !isVerified) || isWaiting;
         string problem = hasProblem ? snapshot.Status?.Message ?? "It is being deleted." : "";
         return new ObservedUpgradeSnapshot(isOurs)
         {
             Uid = snapshot.Uid(),
             Version = snapshot.ResourceVersion() ?? "",
-            IsGood = isGood,
+            IsGood = isVerified,
             HasOutdatedDestination = isOurs && SnapshotReport.HasOutdatedDestination(snapshot, destination),
             EndedAt = isOver ? new DateTimeOffset(SnapshotReport.TimeOf(snapshot), TimeSpan.Zero) : null,
             Problem = problem,
