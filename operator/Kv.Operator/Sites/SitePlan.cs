@@ -32,6 +32,10 @@ internal enum SiteTask
 /// reconcile pass has seen.</summary>
 internal static class SitePlan
 {
+    /// <summary>Chooses the work that a cluster needs as one of two sites. The serving site may have to set or lift its
+    /// seal (its block on all writes). The standby site replays the serving site's log, frees its volume while it is
+    /// promoted, and afterwards tells the other site that it is replaced. A cluster that is paused, invalid or being
+    /// deleted gets no work.</summary>
     public static SiteTask TaskOf(V1KvCluster cluster, PlanContext view)
     {
         if (view.Desired is not { IsPaused: false, IsDeleting: false, Problem: null })

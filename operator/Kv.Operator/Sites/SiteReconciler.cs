@@ -42,6 +42,9 @@ public sealed class SiteReconciler(
 
     private DateTime Now => clock.GetUtcNow().UtcDateTime;
 
+    /// <summary>Does the next piece of work for a cluster that is one of two sites: a serving cluster, or a standby
+    /// that replays that cluster's log so that it can take over. For any other cluster, this method reads only the
+    /// caches.</summary>
     /// <returns>The delay after which this method should run again; null if the cluster's next regular pass is soon
     /// enough.</returns>
     /// <exception cref="KubernetesException">The API server rejected a request; retry later.</exception>
@@ -71,14 +74,18 @@ public sealed class SiteReconciler(
         };
     }
 
+    /// <summary>Takes the next step in setting or lifting the cluster's seal, the block on all writes that lets a
+    /// standby site take over. Returns the requeue delay, which is null while the cluster hibernates.</summary>
     private async Task<TimeSpan?> KeepSealAsync(V1KvCluster cluster, PlanContext view, CancellationToken token)
     {
         await new SourceSealKeeper(client, calls, events).KeepAsync(cluster, view, clusters.VoterOf(cluster), token);
         return view.Observed.Record.Hibernation is null ? Soon : null;
     }
 
-    /// <summary>Runs one pass for a standby: keeps its volume and its pod, asks the pod for its report, moves the
-    /// standby off a dead node, and saves status.standby and the conditions Following and Promotable.</summary>
+    /// <summary>Runs one pass for a standby, a cluster that replays the log backup of a cluster at another site. The
+    /// pass keeps the standby's volume and pod, asks the pod for its report, moves the standby off a dead node, and
+    /// saves status.standby and the conditions Following and Promotable.</summary>
+    /// <returns>A short requeue delay while the pod or a test of the site is starting; otherwise null.</returns>
     private async Task<TimeSpan?> StandByAsync(ClusterLayout layout, PlanContext view, CancellationToken token)
     {
         // The claims are read from the API server, because a stale cache could miss the standby's volume and cause a
@@ -87,6 +94,8 @@ public sealed class SiteReconciler(
             [.. await new LiveObjects(client).VolumesOfAsync(layout.Namespace, layout.Name, token)];
         ObservedVolume[] volumes = [.. claims.Select(claim => ObservedStateReader.Read(claim, layout))];
         view = new PlanContext(view.Desired, view.Observed with { Volumes = volumes });
+
+        // If the planner's rule for standbys has an action or a problem of its own, that comes first.
         if (StandbyRules.StandBy(view) is not ClusterAction.Nothing)
             return null;
 
@@ -141,6 +150,11 @@ public sealed class SiteReconciler(
         }
     }
 
+    /// <summary>Keeps the volume and the pod with which a standby site replays the other site's log backup. With a
+    /// volume, the method creates or replaces the pod and grows the volume if needed. Without one, it stops the pod and
+    /// creates the volume.</summary>
+    /// <returns>The standby's pod, if there is one, and any problem, such as a request that the API server
+    /// refused.</returns>
     private async Task<KeptPod> KeepObjectsAsync(
         ClusterLayout layout, PlanContext view, V1PersistentVolumeClaim[] claims, CancellationToken token)
     {
@@ -217,6 +231,8 @@ public sealed class SiteReconciler(
             return null;
 
         var before = StoredNoticeAttempts.Read(layout.Cluster);
+
+        // status.standby names the KvRestore of a promotion unless that is a drill, which leaves the source alone.
         bool wasPromoted = status.RestoreUid is { } uid && uid == layout.Cluster.Status.LastRecovery?.RestoreUid;
         bool isNoticeDue = wasPromoted || before is not null;
         if (!isNoticeDue || layout.Spec.Standby is null)
@@ -237,6 +253,10 @@ public sealed class SiteReconciler(
     private V1Condition ConditionOf(ClusterLayout layout, string type, Assessment assessment) =>
         StatusWriter.Condition(layout.Cluster, type, assessment.Shorten(), Now);
 
+    /// <summary>Saves status.standby together with the conditions Following, Promotable and SourceNotified, and leaves
+    /// the other conditions in place.</summary>
+    /// <param name="status">The standby's state; null to remove status.standby.</param>
+    /// <param name="own">The new values of those three conditions. One that is not given is removed.</param>
     private Task SaveAsync(ClusterLayout layout, KvStandbyStatus? status, V1Condition[] own, CancellationToken token) =>
         StatusWriter.SaveAsync(
             client,

@@ -13,12 +13,16 @@ public static class SourceRules
     /// stop.</summary>
     private static readonly TimeSpan LastWritesMax = TimeSpan.FromMinutes(2);
 
+    /// <summary>Returns the action that turns a cluster into a standby, which replays the log backup of a cluster at
+    /// another site. The result is null unless the spec asks for that and the cluster's members have stopped.</summary>
     public static ClusterAction? BecomeStandby(PlanContext context) =>
         context is { Desired.BecomesStandby: true, Observed.Record.Hibernation.Step: HibernationStep.Asleep }
             ? new ClusterAction.BecomeStandby(
                 context.NextRecoveryNumber, "The cluster becomes a standby. The volumes of its members are kept.")
             : null;
 
+    /// <summary>Reports that the cluster is blocked because a standby at another site has replaced it, or because it is
+    /// sealed (refuses all writes) so that such a standby can take over. Returns null if neither is the case.</summary>
     public static ClusterAction? Report(PlanContext context)
     {
         if (context.Desired.SourceNotice is not null)
@@ -44,12 +48,15 @@ public static class SourceRules
         if (!context.Quorum.Holds || context.LeaderAnswer is not { } leader)
             return context.Desired.BecomesStandby ? null : context.Wait("a quorum, to archive the last writes");
 
+        // The last writes are archived once a seal stops further writes, and the archive has the leader's revision.
         bool isArchived = Seals.IsId(leader.Seal) && notice.ArchivedRevision >= leader.Revision;
         DateTimeOffset servingSince = context.Members.Min(member => member.Pod?.ReadySince) ?? context.Now;
         bool isLate = context.Now - notice.SeenAt >= LastWritesMax && context.Now - servingSince >= LastWritesMax;
         return isArchived || isLate ? null : context.Wait("the archiver to store the last writes");
     }
 
+    /// <summary>Returns the status message of a cluster that a standby at another site has replaced. The message says
+    /// whether the cluster can still take writes, and how to make it a standby of the other site.</summary>
     private static string DescribeReplaced(PlanContext context)
     {
         string wayBack = "To make it a standby of the other site, run kubectl kv standby there, or give it " +

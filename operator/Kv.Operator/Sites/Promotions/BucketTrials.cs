@@ -90,6 +90,8 @@ internal sealed class BucketTrials(IKubernetesClient client, TimeProvider clock)
         return null;
     }
 
+    /// <summary>Notes on the standby's pod that a test of a bucket has passed, so that the test does not run again, and
+    /// then deletes the test's Job.</summary>
     private async Task RecordPassAndDeleteJobAsync(TrialRecord record, FolderOutcome outcome, CancellationToken token)
     {
         await record.NotePassAsync(client, token);

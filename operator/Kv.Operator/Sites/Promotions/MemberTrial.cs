@@ -27,6 +27,9 @@ internal sealed class MemberTrial(IKubernetesClient client, TimeProvider clock)
 
     private readonly ToolPodKeeper _pods = new(client, clock);
 
+    /// <summary>Advances the trial that checks whether a standby site could start all its members once it is promoted
+    /// to a serving cluster. The trial creates a stand-in pod for each further member, and deletes those pods once all
+    /// have come far enough.</summary>
     /// <returns>A message that names a trial pod which has not started, with the cause if that is known. Null if the
     /// trial has passed, or if no trial is needed.</returns>
     public async Task<string?> RunAsync(
@@ -34,6 +37,9 @@ internal sealed class MemberTrial(IKubernetesClient client, TimeProvider clock)
     {
         string[] names = NamesOf(layout);
         string? restoreUid = layout.Cluster.Status.Standby?.RestoreUid;
+
+        // A passed trial is noted in an annotation of the standby's pod. The note counts only for the same member
+        // settings, the same number of pods, and the same request for a promotion.
         var record = new TrialRecord(
             standby.Pod, "template", ShortHash.Of($"{MemberPod.HashOf(layout)} {names.Length} {restoreUid}"));
         if (record.HasPassed || names.Length == 0)
@@ -79,6 +85,13 @@ internal sealed class MemberTrial(IKubernetesClient client, TimeProvider clock)
         $"The pod {pod} tries a member's place, images, volumes and variables, and has not started: " +
         $"{cause?.TrimEnd('.') ?? "if that lasts, read its events"}. To do without it, set the annotation {Skip}=true.";
 
+    /// <summary>Creates the missing trial pods, which are stand-ins that test whether a standby site could start its
+    /// future members.</summary>
+    /// <param name="member">The name of the future member from whose pod the trial pods are derived.</param>
+    /// <param name="names">The names of the trial pods to create.</param>
+    /// <param name="hash">The hash of the tested settings, by which an outdated trial pod is recognized.</param>
+    /// <returns>The message that says that a trial pod has not started yet, with the API server's refusal if there is
+    /// one.</returns>
     private async Task<string> CreateAsync(
         ClusterLayout layout, PlanContext view, string member, string[] names, string hash, CancellationToken token)
     {
@@ -120,6 +133,9 @@ internal sealed class MemberTrial(IKubernetesClient client, TimeProvider clock)
         return spec.Pod is { Containers.Count: > 0 } or { InitContainers.Count: > 0 } or { Volumes.Count: > 0 };
     }
 
+    /// <summary>Whether a trial pod, which stands in for a future member of a standby site, has shown that the member
+    /// could start. If the spec adds containers, volumes or variables, the runtime must have set up every
+    /// container.</summary>
     private static bool HasPassed(V1Pod trial, ClusterLayout layout)
     {
         if (HasAdditions(layout.Spec))

@@ -18,6 +18,9 @@ namespace Kv.Operator.Sites.Promotions;
 /// becomes the condition Promotable.</summary>
 internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider clock)
 {
+    /// <summary>Assesses whether a standby (a cluster that replays the log backup of a source cluster at another site)
+    /// could be promoted to a serving cluster, for the condition Promotable. This also starts or follows the pods and
+    /// Jobs that test the standby's site.</summary>
     /// <param name="standby">The standby's pod with its report; null if no pod has answered in this pass.</param>
     public async Task<Assessment> CheckAsync(
         ClusterLayout layout, PlanContext view, ReportingStandby? standby, CancellationToken token)
@@ -57,6 +60,10 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
         return Assessment.True(reason, string.Join(' ', warnings.Prepend("The standby can be promoted.")));
     }
 
+    /// <summary>Returns the obstacles to promoting a standby site to a serving cluster that need no request to find:
+    /// missing or damaged data, a blocked or hibernated cluster, too little space, or backups that would lose their
+    /// encryption.</summary>
+    /// <param name="data">The report of the pod that replays the other site's log backup.</param>
     private static IEnumerable<Assessment> ProblemsInReport(ClusterLayout layout, PlanContext view, StandbyStatus data)
     {
         if (data.Revision is null || data.State is StandbyState.VolumeDamaged or StandbyState.HashMismatch)
@@ -81,6 +88,7 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
         }
     }
 
+    /// <summary>Returns the names of the spec's fields whose backup destination has no encryption.</summary>
     private static string[] PlainDestinationsOf(KvClusterSpec spec)
     {
         var destinations = new Dictionary<string, SnapshotDestination?>
@@ -132,6 +140,7 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
         if (standby.Data.Revision is null || layout.Spec.Standby is null)
             return warnings;
 
+        // Rights describes the permissions of the source cluster's users. Only images from 10.5.0 on report it.
         if (standby.Data.Rights is null)
         {
             warnings.Add(

@@ -58,8 +58,9 @@ internal static class SourceNotice
     public static V1Job BuildTrial(ClusterLayout layout, string name, string? sourceId) =>
         Build(layout, name, [$"--cluster-id={sourceId}", "--dry-run"]);
 
-    /// <summary>Turns the outcome of the Job that tells a source cluster that it is replaced into the assessment for
-    /// the condition SourceNotified.</summary>
+    /// <summary>Turns the outcome of the Job that writes the notice "you are replaced" into the assessment for the
+    /// condition SourceNotified. A promoted standby site writes that notice into the log backup of its source, the
+    /// cluster that it has followed.</summary>
     /// <param name="before">The earlier attempts, if any. Their last failure stays visible while the next attempt runs.
     /// </param>
     public static Assessment Assess(FolderOutcome outcome, string? sourceId, StoredNoticeAttempts? before)
@@ -103,6 +104,8 @@ internal static class SourceNotice
         return promotion?.ExitCode == 0 ? JobResult.Parse<StandbyStatus>(promotion.Message)?.Revision : null;
     }
 
+    /// <summary>Builds a Job that writes the notice "you are replaced" into the log backup of the cluster that a
+    /// standby site has followed. The Job gets the backup's private key, with which it signs the notice.</summary>
     private static V1Job Build(ClusterLayout layout, string name, string[] flags)
     {
         V1Job job = FolderOf(layout).Job(name, ["archive", "mark-replaced", StandbyPod.FromFlag(layout), .. flags]);

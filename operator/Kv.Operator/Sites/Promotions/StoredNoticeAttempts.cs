@@ -14,6 +14,8 @@ internal sealed record StoredNoticeAttempts(Assessment? Failure, DateTime? Since
 {
     public const string ConditionType = ConditionTypes.SourceNotified;
 
+    /// <summary>Reads from the condition SourceNotified how a promoted standby site has fared so far in telling the
+    /// cluster at the other site that it is replaced.</summary>
     /// <returns>Null if no attempt has been made.</returns>
     public static StoredNoticeAttempts? Read(V1KvCluster cluster)
     {

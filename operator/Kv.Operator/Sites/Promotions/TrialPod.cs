@@ -13,6 +13,9 @@ internal static class TrialPod
 {
     public const string Command = "/only-a-trial";
 
+    /// <summary>Builds a trial pod, which tests whether a standby site could start one of its future members. The pod
+    /// has the member's images, variables, resources and placement rules, but empty directories in place of its claims,
+    /// and a command that does not exist, so that nothing really runs.</summary>
     /// <param name="member">The member's pod that promoting the standby would create.</param>
     /// <param name="hash">A hash of the tested settings, by which an outdated trial pod is recognized.</param>
     public static V1Pod Build(ClusterLayout layout, V1Pod member, string name, string hash)
@@ -73,6 +76,7 @@ internal static class TrialPod
         .. affinity?.PodAffinity?.RequiredDuringSchedulingIgnoredDuringExecution ?? [],
     ];
 
+    /// <summary>Whether a label selector matches the pod. A null selector matches no pod, as in Kubernetes.</summary>
     private static bool Selects(V1LabelSelector? selector, V1Pod pod)
     {
         if (selector is null)
@@ -83,6 +87,8 @@ internal static class TrialPod
         return selector.MatchExpressions?.All(rule => Fits(rule, pod.GetLabel(rule.Key))) ?? true;
     }
 
+    /// <summary>Whether a label's value satisfies one expression of a label selector.</summary>
+    /// <param name="value">The label's value; null if the pod lacks the label.</param>
     private static bool Fits(V1LabelSelectorRequirement rule, string? value) => rule.OperatorProperty switch
     {
         "In" => value is not null && rule.Values?.Contains(value) == true,

@@ -16,6 +16,8 @@ internal sealed record TrialRecord(V1Pod Standby, string Trial, string Hash)
 
     private string Annotation => $"{Names.Group}/tried-{Trial}";
 
+    /// <summary>Notes in an annotation of the standby's pod that this test of the standby's site has passed. Nothing is
+    /// written if another pod has taken that pod's name.</summary>
     public Task NotePassAsync(IKubernetesClient client, CancellationToken token) => client.ModifyAsync<V1Pod>(
         Standby.Name(),
         Standby.Namespace(),

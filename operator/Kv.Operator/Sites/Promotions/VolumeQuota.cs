@@ -13,6 +13,8 @@ internal static class VolumeQuota
     private const string Bytes = "requests.storage";
     private const string Claims = "persistentvolumeclaims";
 
+    /// <summary>Checks whether the namespace's ResourceQuotas have room for the volumes of the members that join once a
+    /// standby site is promoted to a serving cluster.</summary>
     /// <param name="storageClass">The storage class of the standby's own claim, which is assumed for the other members
     /// too.</param>
     /// <returns>A message that names a quota which is too small. Null if all the volumes fit, or if the operator may
@@ -55,6 +57,9 @@ internal static class VolumeQuota
         }
     }
 
+    /// <summary>Returns a message if a ResourceQuota has no room for the future members' volumes; otherwise
+    /// null.</summary>
+    /// <param name="needs">The additional amounts, keyed by the resource names of a ResourceQuota.</param>
     private static string? FindShortage(V1ResourceQuota quota, Dictionary<string, decimal> needs)
     {
         if (quota.Status is not { Hard: { } limits, Used: { } used })

@@ -26,6 +26,7 @@ internal sealed class SourceSealKeeper(IKubernetesClient client, IMemberClient c
         KvSealStatus status = KubernetesJson.Clone(cluster.Status.Seal);
         try
         {
+            // A seal that was called off can still reach the members through a late call, and is then lifted again.
             if (SourceSealRules.CalledOffOnLeader(cluster, view) is { } calledOffSeal)
                 await calls.SealAsync(voter, calledOffSeal, isSealed: false, token);
             if (status.Step is not (SealStep.Sealing or SealStep.Lifting))
@@ -43,6 +44,8 @@ internal sealed class SourceSealKeeper(IKubernetesClient client, IMemberClient c
         await SaveAsync(cluster, status, token);
     }
 
+    /// <summary>Saves the state of the cluster's seal (its block on all writes) in status.seal, and returns the saved
+    /// cluster. An event is published if the seal or its step is new.</summary>
     private async Task<V1KvCluster> SaveAsync(V1KvCluster cluster, KvSealStatus status, CancellationToken token)
     {
         V1KvCluster saved = await StatusWriter.SaveAsync(client, cluster, next => next.Status.Seal = status, token);

@@ -12,6 +12,9 @@ internal static class SourceSealRules
 {
     private const int CalledOffMax = 32;
 
+    /// <summary>Whether the cluster's seal (the block on all writes that lets a standby site take over) needs
+    /// attention: it is being set or lifted, its status must change, or the leader has a seal that was called
+    /// off.</summary>
     public static bool HasWork(V1KvCluster cluster, PlanContext view)
     {
         if (!view.HasFormed)
@@ -26,8 +29,9 @@ internal static class SourceSealRules
     public static string? CalledOffOnLeader(V1KvCluster cluster, PlanContext view) =>
         cluster.Status.Seal?.CalledOff?.FirstOrDefault(id => id == SourceSealOnLeader(view));
 
-    /// <summary>Decides the next step in setting or lifting the seal that makes the cluster refuse all
-    /// writes.</summary>
+    /// <summary>Decides the next step in setting or lifting the seal that makes the cluster refuse all writes, so that
+    /// a standby at another site can take over. Annotations ask for a seal and for lifting it. A cluster also seals
+    /// itself when it finds a notice that a standby has already replaced it.</summary>
     /// <returns>The new value of status.seal; null if status.seal needs no change.</returns>
     public static KvSealStatus? Decide(V1KvCluster cluster, PlanContext view)
     {
@@ -53,6 +57,7 @@ internal static class SourceSealRules
         string? leaderSeal = SourceSealOnLeader(view);
         if (isActive)
         {
+            // If the leader has lost a seal that the status shows as set, the seal is set again.
             bool wasDisarmed = seal.Step == SealStep.Sealed && leaderSeal == Seals.None;
             return wasDisarmed ? Begin(seal, seal.Id) : null;
         }
@@ -95,6 +100,10 @@ internal static class SourceSealRules
     private static KvSealStatus Begin(KvSealStatus before, string? id) =>
         new() { Id = id, Step = SealStep.Sealing, CalledOff = before.CalledOff };
 
+    /// <summary>Returns the status.seal that begins to lift a seal (a block on all writes). The seal's ID joins the
+    /// list of seals that were called off, so that an old request cannot set it again.</summary>
+    /// <param name="overruled">The ID of a further seal that must not be set from now on; null if there is
+    /// none.</param>
     private static KvSealStatus Lift(KvSealStatus before, string id, string? overruled) => new()
     {
         Id = id,
@@ -122,6 +131,8 @@ internal static class SourceSealRules
             return "The cluster is being restored, or hibernates.";
         if (PromotionRules.HasPromotionSeal(view))
             return "The cluster's own promotion has not ended.";
+
+        // Others are the members that the operator does not manage.
         if (view.Others.Any())
             return "etcd members belong to the cluster, and cannot be sealed. Finish the adoption first.";
         if (view.Members.FirstOrDefault(member => member.Answer?.Seal is null) is { } unsealable)

@@ -37,8 +37,9 @@ internal sealed class StandbyKeeper(IKubernetesClient client, TimeProvider clock
         return client.CreateAsync(claim, OwnWrites.Real, cancellationToken);
     }
 
-    /// <summary>Creates the standby's pod on the volume of <paramref name="member"/>, or replaces the pod if it is
-    /// outdated. The result has the pod, and any problem that keeps the wanted pod from running.</summary>
+    /// <summary>Creates the standby's pod, which replays the log backup of a cluster at another site, on the volume of
+    /// <paramref name="member"/>, or replaces the pod if it is outdated. The result has the pod, and any problem that
+    /// keeps the wanted pod from running.</summary>
     public async Task<KeptPod> KeepAsync(ClusterLayout layout, string member, CancellationToken token)
     {
         V1Pod[] pods = await _pods.ListAsync(layout, StandbyPod.LabelOf(layout), token);

@@ -22,8 +22,9 @@ internal sealed class StandbyMover(IKubernetesClient client, ISnapshotEvents eve
 {
     private const string EventReason = "MoveStandby";
 
-    /// <summary>Finds out which of the standby's volumes can be reached and how much data each has, and returns the
-    /// step that follows from that.</summary>
+    /// <summary>Decides whether a standby (a cluster that replays the log backup of a cluster at another site) needs a
+    /// new volume because its node is down, or can delete one of its volumes. For that, the method finds out which
+    /// volumes can be reached and how much of the log each has.</summary>
     /// <param name="standby">The standby's pod with its report; null if no pod has answered in this pass.</param>
     public async Task<VolumeStep> DecideAsync(
         ClusterLayout layout, PlanContext view, ReportingStandby? standby, CancellationToken token)
@@ -58,7 +59,8 @@ internal sealed class StandbyMover(IKubernetesClient client, ISnapshotEvents eve
         });
     }
 
-    /// <summary>Carries out a step that <see cref="DecideAsync"/> has returned.</summary>
+    /// <summary>Carries out the change to a standby's volumes that <see cref="DecideAsync"/> has chosen: adds a new
+    /// volume, deletes the newest to return to the one before it, or deletes the one before it.</summary>
     public Task TakeAsync(VolumeStep step, ClusterLayout layout, PlanContext view, CancellationToken token)
     {
         ObservedVolume[] volumes = [.. StandbyRules.VolumesOf(view)];
@@ -101,6 +103,9 @@ internal sealed class StandbyMover(IKubernetesClient client, ISnapshotEvents eve
         events.Publish(layout.Cluster, isWarning: true, EventReason, text);
     }
 
+    /// <summary>Deletes the claims of a volume that the standby site no longer needs, and announces that in an event.
+    /// The data claim is deleted only if it has not changed since it was read.</summary>
+    /// <param name="why">The sentence that gives the reason in the event.</param>
     private async Task DeleteAsync(ClusterLayout layout, ObservedVolume volume, string why, CancellationToken token)
     {
         string name = ClusterLayout.VolumeNameOf(volume.Member);

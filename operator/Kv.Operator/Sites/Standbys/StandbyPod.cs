@@ -23,6 +23,9 @@ public static class StandbyPod
 
     public const string Container = "standby";
 
+    /// <summary>Builds the standby's pod, which continuously replays the log backup of a cluster at another site onto a
+    /// volume. The pod has the image and the resources of the member that will start on that volume if the standby is
+    /// promoted to a serving cluster.</summary>
     /// <param name="member">The name of the future member whose volume the pod fills.</param>
     /// <param name="secrets">A fingerprint of the Secrets that the pod uses. The pod reads them only at its start, so
     /// it must be replaced when the fingerprint changes.</param>

@@ -9,6 +9,10 @@ namespace Kv.Operator.Sites.Standbys;
 /// <param name="Timeline">The number of the unbroken log within the archive that was replayed.</param>
 internal sealed record StandbyPosition(string Source, int Timeline, long Revision)
 {
+    /// <summary>Combines the parts that say how far a standby site has replayed the log of its source, the cluster at
+    /// the other site.</summary>
+    /// <param name="source">The ID of the source cluster.</param>
+    /// <param name="timeline">The number of the unbroken run of the log.</param>
     /// <returns>A standby's position in its source cluster's log; null if any of the three parts is missing, as for a
     /// volume without data.</returns>
     public static StandbyPosition? Of(string? source, int? timeline, long? revision)
@@ -18,6 +22,8 @@ internal sealed record StandbyPosition(string Source, int Timeline, long Revisio
         return new StandbyPosition(source, timeline.Value, revision.Value);
     }
 
+    /// <summary>Parses the note, from a claim's annotation, that says how far a standby site had replayed the other
+    /// site's log onto that volume.</summary>
     /// <returns>Null if the text does not have the form <c>CLUSTER-ID/TIMELINE/REVISION</c>.</returns>
     public static StandbyPosition? Parse(string? text)
     {

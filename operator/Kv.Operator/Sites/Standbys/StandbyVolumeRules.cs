@@ -53,6 +53,9 @@ internal static class StandbyVolumeRules
 {
     private const int EarlierMax = 2;
 
+    /// <summary>Chooses the next change to the volumes of a standby site, which starts over on a new volume when its
+    /// node dies. The old volume is deleted once the new one has all its data. If the old volume can be reached again
+    /// and has at least as much data, the standby returns to it.</summary>
     public static VolumeStep Decide(StandbyVolumes volumes)
     {
         if (volumes.IsFollowing && Covers(volumes.Present, volumes.Previous))
