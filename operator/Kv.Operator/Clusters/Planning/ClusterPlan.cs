@@ -349,7 +349,8 @@ public static class ClusterPlan
     /// result.</summary>
     public static bool IsLastResort(PlanRule rule) => rule == Idle || Settle.Contains(rule);
 
-    /// <summary>Returns the next action and the rule that chose it.</summary>
+    /// <summary>Evaluates the planning rules in their order, and returns the first action that a rule chooses, with
+    /// that rule. If no rule has an action, the result only reports that the cluster is healthy.</summary>
     public static (PlanRule Rule, ClusterAction Action) Explain(DesiredCluster desired, ObservedCluster observed)
     {
         var context = new PlanContext(desired, observed);
@@ -362,7 +363,9 @@ public static class ClusterPlan
         return (Idle, Idle.Evaluate(context)!);
     }
 
-    /// <summary>The status message of a cluster for which no rule has an action.</summary>
+    /// <summary>Returns the status message of a healthy cluster, for which no rule has an action. The message also
+    /// mentions new settings that wait for their rollout window, or else a volume that is larger than the spec asks
+    /// for, and warns about a cluster of two voters.</summary>
     private static string Summary(PlanContext context)
     {
         bool isDeferred = context.IsRolloutDeferred &&

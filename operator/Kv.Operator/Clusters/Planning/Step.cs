@@ -2,8 +2,8 @@ using Kv.Operator.Clusters.Model;
 
 namespace Kv.Operator.Clusters.Planning;
 
-/// <summary>The result of planning: the action that a pass takes, with the facts that the status reports about it.
-/// </summary>
+/// <summary>The result of planning: the action that a reconcile pass takes, with the facts that the status reports
+/// about it.</summary>
 /// <param name="Desired">The desired state, including any problem of the spec that the pass has found.</param>
 /// <param name="Reason">The reason of the conditions Ready and Progressing, unless the action is blocked.</param>
 public sealed record Step(DesiredCluster Desired, ProgressReason Reason, ClusterAction Action)
@@ -17,8 +17,8 @@ public sealed record Step(DesiredCluster Desired, ProgressReason Reason, Cluster
     /// action.</summary>
     public bool IsLastResort { get; init; }
 
-    /// <summary>The message that explains why the adoption of an etcd cluster has stalled; null if no adoption has
-    /// stalled.</summary>
+    /// <summary>The message that explains why the adoption (the takeover of a running etcd cluster by the operator's
+    /// members) has stalled; null if no adoption has stalled.</summary>
     public string? AdoptionDelay { get; init; }
 
     /// <summary>Whether the members serve their clients, but deny the operator access, so that the operator knows their

@@ -8,6 +8,9 @@ namespace Kv.Operator.Clusters.Planning;
 /// action or beside it.</summary>
 internal static class StepChooser
 {
+    /// <summary>Chooses what a reconcile pass does and reports. The planning rules choose the action. A problem that
+    /// the pass has met outside those rules, such as a refused Service or a denied login, is then reported beside that
+    /// action, or in its place if the action would achieve nothing.</summary>
     public static Step Choose(DesiredCluster desired, ObservedCluster observed, PassProblems problems)
     {
         Step step = problems.OfPreparation is { } problem
@@ -28,12 +31,15 @@ internal static class StepChooser
     private static Step ChooseDespite(
         ClusterAction problem, DesiredCluster desired, ObservedCluster observed, bool lacksCertificates)
     {
+        // This step takes no action, and only reports the problem.
         var report = Step.ForProblem(desired, problem);
         bool hasFormed = observed.Record.ClusterId != 0;
         if (!hasFormed)
             return report;
 
         Step planned = ChooseByRules(desired, observed);
+
+        // A step of last resort only waits for something minor, so the problem matters more.
         if (planned.Action is ClusterAction.Nothing || planned.IsLastResort)
             return report;
 
@@ -56,6 +62,9 @@ internal static class StepChooser
             return step;
 
         var denied = new ClusterAction.Blocked(BlockReason.AccessDenied, denial);
+
+        // A step of last resort only waits for something minor. If the operator is locked out, no member tells it
+        // anything, so a wait for the members would never end.
         bool hasNothingToDo = step.Action is ClusterAction.Nothing || step.IsLastResort;
         bool waitsInVain = step.IsLockedOut && step.Action.IsPassive;
         return hasNothingToDo || waitsInVain

@@ -27,11 +27,15 @@ internal static class LoweredLimits
         long quota = context.Desired.QuotaBytes;
         if (member.Answer is not { } answer || answer.StoreBytes < quota)
             return null;
+
+        // The quota counts as lowered only if members have worked with settings that have a larger quota.
         return context.Rollout.Served.LastOrDefault(template => template.QuotaBytes > quota) is { } earlier
             ? new ExceededLimit("its database is larger than the new quota", earlier)
             : null;
     }
 
+    /// <summary>Returns the exceeded limit if the member runs with the spec's settings, rejects writes for lack of
+    /// memory, and earlier settings with a higher memory limit have worked. Returns null otherwise.</summary>
     private static ExceededLimit? MemoryExceededBy(PlanContext context, MemberContext member)
     {
         if (member is not { IsUpdated: true, Answer.IsMemoryFull: true })

@@ -43,6 +43,7 @@ public sealed class MemberContext(
     /// holds this cluster's data.</summary>
     public bool IsSound => IsHealthy && HasData;
 
+    /// <summary>Whether the member is being replaced only to move it to a better node or zone.</summary>
     public bool IsMoving => record is { Phase: MemberPhase.Replacing, Cause: ReplacementCause.Placement };
 
     /// <summary>Whether the member was a voter and is being replaced because of a problem. A move to a better node and
@@ -57,6 +58,8 @@ public sealed class MemberContext(
     /// scheduled.</summary>
     public Place? Place => pod is { Node.Length: > 0 } ? new Place(pod.Node, pod.Zone) : null;
 
+    /// <summary>Whether the member has a pod that is not terminating, and whose settings differ from the
+    /// spec's.</summary>
     public bool IsOutdated => pod is { IsTerminating: false } && pod.Template != context.Desired.Template;
 
     /// <summary>Whether the pod has the desired template and is not terminating. A terminating pod may still respond,
@@ -87,6 +90,8 @@ public sealed class MemberContext(
         }
     }
 
+    /// <summary>Whether the node of the member's pod has been down for so long that the member may be
+    /// replaced.</summary>
     public bool HasNodeTimedOut => context.Now - pod?.NodeDownSince >= context.Desired.Times.NodeTimeout;
 
     /// <summary>How long the member's present pod has failed to serve or to find a node. The time is zero if the member
@@ -103,8 +108,8 @@ public sealed class MemberContext(
     /// <summary>The pod's problem as reported by Kubernetes, formatted as a message suffix.</summary>
     public string ProblemSuffix => pod is { ProblemText.Length: > 0 } ? $" ({pod.ProblemText})" : "";
 
-    /// <summary>How long the member has not been serving, counted from the start of its current pod at the earliest.
-    /// </summary>
+    /// <summary>How long the member has been unhealthy, counted from the start of its current pod at the earliest, so
+    /// that each new pod gets its own time to recover.</summary>
     public TimeSpan SilentFor(DateTimeOffset now)
     {
         DateTimeOffset since = record.SilentSince ?? now;
@@ -112,8 +117,9 @@ public sealed class MemberContext(
         return now - (podStart > since ? podStart : since);
     }
 
-    /// <summary>Whether the member is a voter with a ready pod and no corruption alarm, and has not yet been silent for
-    /// long enough to be restarted.</summary>
+    /// <summary>Whether a member that is not healthy has probably only missed a health check. That is so if it is a
+    /// voter with a ready pod and no CORRUPT alarm, and has not yet been unhealthy for long enough to be
+    /// restarted.</summary>
     private bool HasJustMissedCheck()
     {
         bool hasReadyPod = pod is { IsTerminating: false, ReadySince: not null };

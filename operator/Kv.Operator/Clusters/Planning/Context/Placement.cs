@@ -15,6 +15,9 @@ internal sealed class Placement
     private readonly bool _countsNodes;
     private readonly bool _countsZones;
 
+    /// <summary>Collects where the voters run, and the nodes to which one of them could move. It also decides whether
+    /// the spread over nodes and the spread over zones count. Each counts only if the spec asks for it, and if there
+    /// are enough nodes or zones that none need hold more voters than the cluster can lose.</summary>
     private Placement(PlanContext context, MemberContext[] voters)
     {
         _voters = voters;
@@ -59,8 +62,12 @@ internal sealed class Placement
         .ThenByDescending(member => member.Record.Serial)
         .FirstOrDefault();
 
+    /// <summary>Whether the member could move to a usable node on which it relieves the nodes or zones that hold more
+    /// voters than the cluster can lose.</summary>
     public bool CanImprove(MemberContext member) => _targets.Any(target => Improves(member, target));
 
+    /// <summary>Whether moving the member to the target would relieve the nodes or zones that hold more voters than the
+    /// cluster can lose. Nodes are compared first, and zones only if the nodes make no difference.</summary>
     public bool Improves(MemberContext member, Place target) =>
         CrowdingAfter(member, target).CompareTo(CrowdingAfter(member, member.Place!)) < 0;
 
@@ -71,6 +78,9 @@ internal sealed class Placement
     {
         if (!CanImprove(member))
             return null;
+
+        // The best targets are those that leave the fewest voters beyond what the cluster can lose on one node or in
+        // one zone.
         (int, int) least = _targets.Min(target => CrowdingAfter(member, target));
         Place[] best = [.. _targets.Where(target => CrowdingAfter(member, target) == least)];
         Place[] used = [.. _voters.Select(voter => voter.Place!)];

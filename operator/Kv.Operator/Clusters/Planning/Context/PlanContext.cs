@@ -9,6 +9,8 @@ public sealed class PlanContext
     /// index that any member reports.</summary>
     public const ulong LagMax = 1000;
 
+    /// <summary>Combines the desired and the observed state of one pass, and derives what most rules need: the leader,
+    /// everything that is known about each member, and the numbers of voters and of healthy voters.</summary>
     public PlanContext(DesiredCluster desired, ObservedCluster observed)
     {
         Desired = desired;
@@ -120,6 +122,9 @@ public sealed class PlanContext
 
     public bool HasAlarm(AlarmKind kind) => Observed.Alarms.Any(alarm => alarm.Kind == kind);
 
+    /// <summary>Whether an entry of etcd's member list is a healthy voter. The member must answer with the expected
+    /// member ID and cluster ID, serve linearizable reads, be caught up with the others, and have no CORRUPT
+    /// alarm.</summary>
     public bool IsHealthy(MemberEntry entry)
     {
         if (entry.IsLearner || AnswerOf(entry) is not { IsLearner: false, ServesReads: true } answer)
@@ -166,7 +171,8 @@ public sealed class PlanContext
         string.Join(' ', (Observed.Members ?? []).OrderBy(entry => entry.Id)
             .Select(entry => $"{entry.Id:x}{(entry.IsLearner ? "(learner)" : "")}"));
 
-    /// <summary>The next member number that no claim or pod uses.</summary>
+    /// <summary>Returns the number for a new member's name. It is the next number that the status has not given out,
+    /// and that no existing pod, data claim or log claim has in its name.</summary>
     public int NextFreeSerial()
     {
         HashSet<string> taken =
@@ -201,6 +207,8 @@ public sealed class PlanContext
     private bool IsFromThisCluster(ObservedMemberStatus answer) =>
         !HasFormed || answer.ClusterId == Observed.Record.ClusterId;
 
+    /// <summary>Gathers the observed pod, volume, entry in etcd's member list and reported status that belong to one of
+    /// the members in the KvCluster's status.</summary>
     private MemberContext ContextOf(MemberRecord record) => new(
         this,
         record,
@@ -209,6 +217,8 @@ public sealed class PlanContext
         Observed.Members?.FirstOrDefault(entry => entry.Member == record.Name),
         Observed.Answers.FirstOrDefault(answer => answer.Member == record.Name));
 
+    /// <summary>Returns the leader's member ID according to the member with the highest Raft term among those that know
+    /// a leader, or 0 if none does.</summary>
     private static ulong FindLeader(ObservedCluster observed) =>
         observed.Answers.Where(answer => answer.LeaderId != 0)
             .OrderByDescending(answer => answer.Term)

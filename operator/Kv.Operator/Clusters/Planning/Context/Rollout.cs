@@ -100,6 +100,8 @@ public sealed class Rollout(PlanContext context)
 
     private string Desired => context.Desired.Template;
 
+    /// <summary>The problem to report if the spec lowers the quota to the size of a member's database or below; null if
+    /// it does not.</summary>
     private ClusterAction.Blocked? TooSmallQuota =>
         context.Members.FirstOrDefault(member => LoweredLimits.QuotaExceededBy(context, member) is not null) is { } full
             ? new ClusterAction.Blocked(
@@ -108,6 +110,8 @@ public sealed class Rollout(PlanContext context)
                 "Raise spec.storage.quota. Or delete keys, compact and defragment.")
             : null;
 
+    /// <summary>The problem to report if the API server has refused the dry run of a pod with the desired settings,
+    /// while some member still needs those settings; otherwise null.</summary>
     private ClusterAction.Blocked? Refusal =>
         context.Observed.RefusedRollout is { } refused && refused.Restart.RollsTo == Desired &&
         context.Ready.Any(member => member.IsOutdated)
@@ -116,8 +120,10 @@ public sealed class Rollout(PlanContext context)
                 $"The rollout waits, because a trial of the new pod of {refused.Restart.Member} fails. {refused.Error}")
             : null;
 
-    /// <summary>Returns the earlier template from which the next pod of the named member is built. Null means that the
-    /// pod gets the desired template.</summary>
+    /// <summary>Returns the earlier template (set of pod settings) from which the next pod of the named member is
+    /// built. Null means that the pod gets the desired template, which follows from the present spec. A member gets the
+    /// desired template once a rollout has assigned it (RolledTo) and it has not failed, or if the member has no other
+    /// template to return to.</summary>
     public PodTemplate? NextFor(string name)
     {
         if (context.Members.FirstOrDefault(each => each.Name == name) is { } member)

@@ -42,6 +42,7 @@ public static class AdoptionRules
         if (!context.IsAdopting)
             return null;
 
+        // The "others" are the members that the operator does not manage, which are the original etcd members.
         MemberEntry[] others = [.. context.Others];
         if (others.Length == 0)
             return context.Ready.Any() ? new ClusterAction.EndAdoption("The adoption of etcd is complete.") : null;
@@ -77,11 +78,15 @@ public static class AdoptionRules
     private static bool IsComplete(PlanContext context) =>
         context.StayingCount == context.Desired.Replicas && context.Ready.Count() == context.Desired.Replicas;
 
+    /// <summary>Returns the observed problem of the etcd cluster that is being adopted, as an action that blocks the
+    /// plan. Returns null if that cluster has no problem.</summary>
     private static ClusterAction.Blocked? ProblemOf(PlanContext context) =>
         context.Observed.Source is { BlockReason: { } reason, Problem: var problem }
             ? new ClusterAction.Blocked(reason, problem)
             : null;
 
+    /// <summary>Blocks the plan if an original voter of the etcd cluster that is being adopted is unhealthy or cannot
+    /// be reached. Returns null if all original voters are healthy.</summary>
     private static ClusterAction.Blocked? ReportUnhealthyOriginal(PlanContext context) =>
         context.Others.FirstOrDefault(entry => !entry.IsLearner && !context.IsHealthy(entry)) is { } silent
             ? new ClusterAction.Blocked(
@@ -108,6 +113,8 @@ public static class AdoptionRules
             leader.Member, successor.Name, successor.Entry!.Id, "The current leader is about to be removed.");
     }
 
+    /// <summary>Removes an original member of the adopted etcd cluster from the member list, or blocks the plan if that
+    /// removal would cost the quorum. A learner can always be removed, because it has no vote.</summary>
     private static ClusterAction Remove(PlanContext context, MemberEntry entry) =>
         entry.IsLearner || context.Quorum.AllowsRemovalOf(context.IsHealthy(entry))
             ? new ClusterAction.Remove(

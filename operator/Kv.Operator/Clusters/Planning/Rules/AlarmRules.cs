@@ -95,7 +95,9 @@ public static class AlarmRules
             : null;
     }
 
-    /// <summary>Whether the operator may yet clear a NOSPACE alarm by itself.</summary>
+    /// <summary>Whether the operator may yet clear a NOSPACE alarm without a person's help. That is so if all databases
+    /// have free space again, if a compaction or defragmentation is due, or if the result is still open because there
+    /// is no quorum. The result is false if there is no such alarm, or if the cluster is paused.</summary>
     public static bool IsMakingRoom(PlanContext context)
     {
         if (!context.HasAlarm(AlarmKind.NoSpace) || context.Desired.IsPaused)
@@ -103,7 +105,8 @@ public static class AlarmRules
         return !context.Quorum.Holds || HaveAllRoom(context) || ReclaimSpace(context) is not null;
     }
 
-    /// <summary>Reports a NOSPACE alarm that the operator could not clear, or a member whose memory is full.</summary>
+    /// <summary>Blocks the plan with advice for the user if writes fail because of a NOSPACE alarm that the operator
+    /// could not clear, or because a member's memory is full. Returns null if neither is the case.</summary>
     public static ClusterAction? ReportFull(PlanContext context)
     {
         if (!context.HasAlarm(AlarmKind.NoSpace))
@@ -112,6 +115,8 @@ public static class AlarmRules
             BlockReason.StoreFull, "The database has reached its quota. " + ExplainFullDatabase(context));
     }
 
+    /// <summary>Returns the part of a status message that explains why the operator has not cleared a NOSPACE alarm,
+    /// and what happens next or what the user can do.</summary>
     private static string ExplainFullDatabase(PlanContext context)
     {
         if (context.IsAdopting && context.Others.Any())
@@ -148,6 +153,8 @@ public static class AlarmRules
             "Then run 'etcdctl alarm disarm'. Or recover the cluster with a KvRestore.");
     }
 
+    /// <summary>Blocks the plan with advice for the user if a member rejects writes because its memory is nearly full.
+    /// Returns null if no member does.</summary>
     private static ClusterAction.Blocked? ReportFullMemory(PlanContext context) =>
         context.Members.FirstOrDefault(member => member.Answer is { IsMemoryFull: true }) is { } full
             ? new ClusterAction.Blocked(
@@ -156,6 +163,8 @@ public static class AlarmRules
                 "spec.resources.limits.memory, or delete keys and compact.")
             : null;
 
+    /// <summary>Returns the sentences for the status that say why a NOSPACE alarm is still set although no compaction
+    /// has failed. They name what the operator waits for, or how the user can make room.</summary>
     private static string Advice(PlanContext context)
     {
         const string Remedies = "Delete keys, or raise spec.storage.quota and, if necessary, spec.storage.size.";
@@ -170,6 +179,8 @@ public static class AlarmRules
                 $"{(int)times.AfterDeletions.TotalSeconds} seconds.";
         }
 
+        // A member that was last defragmented before the latest compaction has space to gain, but the operator pauses
+        // between two defragmentations of a member. This is the time at which the last such pause ends.
         DateTimeOffset? postponed = context.Voters.Select(member => member.Record.DefragmentedAt)
             .Where(last => last < context.Observed.Record.CompactedAt).Max() + times.BetweenSpaceRecoveries;
         return postponed > context.Now
@@ -178,6 +189,8 @@ public static class AlarmRules
             : $"Compaction did not free enough space. {Remedies}";
     }
 
+    /// <summary>Compacts the key history up to the present revision, to make room in a full database. Returns null if a
+    /// compaction has failed only a moment ago, so that other rules can run before the next attempt.</summary>
     private static ClusterAction.Compact? Compact(PlanContext context)
     {
         bool hasJustFailed = context.Observed.CompactionFailure is { } failure &&
@@ -189,6 +202,8 @@ public static class AlarmRules
 
     private static long RevisionOf(PlanContext context) => context.Observed.Answers.Max(answer => answer.Revision);
 
+    /// <summary>Whether keys have changed since the operator's last compaction, so that another one could free
+    /// space.</summary>
     private static bool HasNewHistory(PlanContext context) =>
         RevisionOf(context) > context.Observed.Record.CompactedRevision;
 
@@ -206,6 +221,8 @@ public static class AlarmRules
     private static bool HaveAllRoom(PlanContext context) =>
         context.Observed.Members!.All(entry => context.AnswerOf(entry) is { } answer && HasRoom(context, answer));
 
+    /// <summary>Whether the member's database file is far enough below the quota for a NOSPACE alarm to be
+    /// disarmed.</summary>
     private static bool HasRoom(PlanContext context, ObservedMemberStatus answer) =>
         answer.StoreBytes < context.Rollout.QuotaBytes * RoomFrom;
 }

@@ -110,6 +110,9 @@ internal static class CopyRules
                 "all clusters but one.";
         }
 
+        // The volumes have every committed write only if they are a majority of the voters that the most recent log
+        // lists. That check is waived if the operator has already chosen the single volume in an earlier pass (CopyOf
+        // is set), or if the user has asked for these volumes.
         int voters = usable.MaxBy(each => (each.Term, each.Index))!.Voters;
         bool wasChosen = found is [{ Volume.CopyOf: not 0 }];
         int restored = usable.Count(each => !each.IsLearner);
@@ -120,6 +123,8 @@ internal static class CopyRules
                 "start from the most recent one.";
     }
 
+    /// <summary>Whether the user has said in spec.storage.resumeFrom that the cluster is to start from the existing
+    /// volumes, and has thereby accepted that the latest writes may be missing.</summary>
     private static bool HasUserChosen(PlanContext context) =>
         context.Desired.ResumeFrom != 0 || context.Desired.TakesCopies;
 
@@ -182,6 +187,10 @@ internal static class CopyRules
             "claim)");
     }
 
+    /// <summary>Deletes a member's pod that runs on a copy of another member's volume, for example after a backup tool
+    /// has restored both. Such a pod would act with the identity of the original member. Pods that only inspect the
+    /// volume, that a backup tool still fills, or that have another owner are left alone. Returns null if no pod must
+    /// be deleted.</summary>
     private static ClusterAction.DeletePod? StopPodsOnCopies(PlanContext context)
     {
         ObservedPod? running = context.Observed.Volumes
@@ -200,12 +209,17 @@ internal static class CopyRules
     /// by restored copies. Returns null if the status still fits.</summary>
     private static ClusterAction? ForgetOriginal(PlanContext context)
     {
+        // MarkedFor is the cluster ID in the claim's annotation. So this asks whether the member's claim has the data
+        // of the cluster in the status, but was copied or comes from an earlier KvCluster of this name.
         bool IsRestored(MemberContext member) =>
             member.Volume is { IsStale: false, IsTerminating: false } volume &&
             (volume.IsLeftOver || volume.Origin == VolumeOrigin.Copy) &&
             volume.MarkedFor == context.Observed.Record.ClusterId;
         bool hasOwnData = context.Observed.Volumes.Any(volume =>
             volume is { IsOurs: true, IsRetained: false, IsLost: false, Origin: VolumeOrigin.Here, MarkedFor: not 0 });
+
+        // The member list is null if no member reaches a quorum. A status is never discarded while a member does, or
+        // while a KvRestore is replacing the data (a recovery).
         bool isReplaced = context is { HasFormed: true, Observed: { Members: null, Record.Recovery: null } } &&
             !hasOwnData && context.Members.Any(IsRestored);
         if (!isReplaced)
@@ -220,10 +234,16 @@ internal static class CopyRules
             : new ClusterAction.ForgetCluster(Why);
     }
 
+    /// <summary>Once one copied volume has been chosen as the start of a new cluster, fences the next of the other
+    /// copies: its claim is kept, but no member may start from it. Returns null if no copy has been chosen, or if no
+    /// other copy is left to fence.</summary>
     private static ClusterAction.FenceVolume? RetainOtherCopies(PlanContext context)
     {
         if (context.Observed.Volumes.FirstOrDefault(volume => volume.IsChosenCopy) is not { } chosen)
             return null;
+
+        // MarkedFor is the ID of the cluster whose data a volume holds, and CopyOf is the ID of the cluster from which
+        // the chosen volume was copied. If the user has asked to treat all claims as copies, the IDs need not match.
         ObservedVolume? other = context.Observed.Volumes.FirstOrDefault(volume =>
             volume is { IsLeftOver: true, IsStale: false, IsTerminating: false } &&
             (volume.MarkedFor == chosen.CopyOf || context.Desired.TakesCopies) &&
@@ -234,10 +254,15 @@ internal static class CopyRules
                 other.Member, other.Uid, Recovery: 0, $"The new cluster starts from the volume of {chosen.Member}.");
     }
 
+    /// <summary>Deletes the temporary pods that have inspected the volumes, once it is decided from which volume the
+    /// cluster starts. An inspection pod has its member's name, so it must be gone before the member's own pod can be
+    /// created. Returns null if nothing is decided yet, or if there is no pod to delete or wait for.</summary>
     private static ClusterAction? EndInspections(PlanContext context)
     {
         bool isDecided = context.Members.Count > 0 ||
             context.Observed.Volumes.Any(volume => volume is { IsOurs: true, IsRetained: false });
+
+        // An inspection pod stays if it is testing whether the replacement of a failed member can be scheduled.
         ObservedPod? pod = context.Observed.Pods
             .Where(pod => pod.Inspection is not null && !VacancyRules.Reserves(context, pod))
             .OrderBy(pod => pod.IsTerminating).FirstOrDefault();
@@ -263,6 +288,7 @@ internal static class CopyRules
             : Stop(context, pod, "It belongs to an earlier cluster of this name.");
     }
 
+    /// <summary>Deletes the pod, or waits for it to end if it is already terminating.</summary>
     private static ClusterAction Stop(PlanContext context, ObservedPod pod, string why) => pod.IsTerminating
         ? context.Wait($"pod {pod.Member} to terminate")
         : new ClusterAction.DeletePod(pod.Member, pod.Uid, pod.Version, why);

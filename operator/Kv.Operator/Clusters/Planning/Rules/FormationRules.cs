@@ -7,6 +7,8 @@ namespace Kv.Operator.Clusters.Planning.Rules;
 /// bootstrap of several members could split into separate clusters, and could not be changed halfway.</summary>
 public static class FormationRules
 {
+    /// <summary>Adds the operator's finalizer to the KvCluster. Returns null if the finalizer is there or is not
+    /// needed.</summary>
     public static ClusterAction? AddFinalizer(PlanContext context) =>
         context.Observed.HasFinalizer || !context.Desired.NeedsFinalizer
             ? null
@@ -47,11 +49,16 @@ public static class FormationRules
     {
         if (context.HasFormed)
             return null;
+
+        // A cluster that adopts a running etcd cluster joins that cluster instead of forming its own, unless a copied
+        // volume has been chosen as its start.
         if (context.IsAdopting && !context.Observed.Volumes.Any(volume => volume.IsChosenCopy))
             return AdoptionRules.Begin(context);
 
         if (context.Members is not [{ } seed, ..])
         {
+            // Retained claims that are annotated with a cluster ID show that this KvCluster has had data before. An
+            // empty cluster must not silently take its place.
             bool hasFormerMembers = context.Observed.Record.Recovery is null &&
                 context.Observed.Volumes.Any(volume => volume is { IsOurs: true, IsRetained: true, MarkedFor: not 0 });
             if (hasFormerMembers)
@@ -68,6 +75,8 @@ public static class FormationRules
                 context.Desired.MemberName(serial), serial, IsSeed: true, "It is the cluster's first member.");
         }
 
+        // The seed is the first member. If it starts from a copy of another cluster's volume, it needs no snapshot, and
+        // its claim must not be created again in another storage class.
         bool isCopy = seed.Volume is { IsChosenCopy: true };
         if (!isCopy && seed.Pod is null && context.Observed.SnapshotProblem is { } problem)
             return new ClusterAction.Blocked(BlockReason.RestoreFailed, problem);
@@ -83,6 +92,7 @@ public static class FormationRules
                 seed.Name, PodStart.FormCluster, "", "The first member forms the cluster.");
         }
 
+        // If the seed cannot start, a larger volume or corrected pod settings from the spec may help.
         if ((VolumeRules.GrowFirst(context, seed) ?? ReattachRules.DeleteFailedPod(context)) is { } mending)
             return mending;
 
@@ -99,6 +109,9 @@ public static class FormationRules
             : RecordIdOfSeed(seed, context.Observed.Members);
     }
 
+    /// <summary>Saves the cluster ID that a new cluster's first member (the seed) reports, which completes the forming
+    /// of the cluster. Blocks the plan instead if the seed is not the only entry in the member list, because its volume
+    /// then probably holds another cluster's data.</summary>
     private static ClusterAction RecordIdOfSeed(MemberContext seed, IReadOnlyList<MemberEntry> members)
     {
         bool isAlone = members.Count == 1 && members[0].Member == seed.Name;

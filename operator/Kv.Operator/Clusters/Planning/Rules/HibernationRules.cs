@@ -22,8 +22,13 @@ public static class HibernationRules
         _ => Prepare(context) is { IsPassive: false } action ? action : null,
     };
 
+    /// <summary>Reports what a requested hibernation (a deliberate stop of all members) is waiting for or blocked by,
+    /// such as the snapshot that precedes it. Returns null if no hibernation is requested.</summary>
     public static ClusterAction? Await(PlanContext context) => context.Desired.IsHibernated ? Prepare(context) : null;
 
+    /// <summary>Ends the plan of a hibernated cluster, whose members are stopped on purpose, so that no later rule
+    /// starts them. If pods run nevertheless, because a restore has started them, the hibernation goes back to stopping
+    /// them. Returns null if the cluster is not hibernated, or is to wake.</summary>
     public static ClusterAction? Sleep(PlanContext context)
     {
         if (context is not { Desired.IsHibernated: true, Observed.Record.Hibernation: { Step: Asleep } record })
@@ -35,6 +40,9 @@ public static class HibernationRules
                 : "The cluster is hibernated. Set spec.hibernated to false to wake it.");
     }
 
+    /// <summary>Starts the members again once a hibernation (a deliberate stop of all members) is no longer requested.
+    /// The rule first saves the step Waking in the status, then creates the members' pods one by one, and then waits
+    /// for a quorum. Returns null if there is no hibernation, or if it has not begun to stop the members.</summary>
     public static ClusterAction? Wake(PlanContext context)
     {
         if (context.Observed.Record.Hibernation is not { } record)
@@ -61,6 +69,9 @@ public static class HibernationRules
         _ => false,
     };
 
+    /// <summary>Whether the operator should stop treating the cluster as waking from a hibernation. The waking ends
+    /// when the cluster has a quorum or is to hibernate again. It also ends, without success, if most members have
+    /// damaged files, or if the deadline has passed and no member makes progress with its start.</summary>
     private static bool HasWakingEnded(PlanContext context, HibernationRecord waking)
     {
         if (context.Quorum.Holds || context.Desired.IsHibernated)
@@ -74,12 +85,17 @@ public static class HibernationRules
         return isLate && !context.Members.Any(member => member.Pod is { IsAdvancing: true, Crashes: 0 });
     }
 
+    /// <summary>Returns the next step before the members may be stopped for a hibernation, or the wait or problem that
+    /// holds the hibernation back. Normally a last snapshot is taken and verified first. The members are stopped
+    /// without one if no snapshot is wanted or possible, for example because the quorum is lost.</summary>
     private static ClusterAction Prepare(PlanContext context)
     {
         if (context.IsAdopting || context.Others.Any())
             return Block("etcd members belong to it, and may need the votes of its members.");
         if (context.OnDeletedVolume is { } doomed)
             return context.Wait($"{doomed.Name} to be replaced, because its deleted volume would go with its pod");
+
+        // If a cluster at another site has replaced this one, the last writes must reach the log's backup first.
         if (SourceRules.AwaitLastWrites(context) is { } wait)
             return wait;
         if (context.Desired.WhyNoLastSnapshot is { } why)
@@ -96,6 +112,11 @@ public static class HibernationRules
             : NewSnapshot(context);
     }
 
+    /// <summary>Returns the next step for the snapshot that was requested before the members stop for a hibernation.
+    /// The KvSnapshot is created if it is missing, and is replaced if it belongs to another request, has an outdated
+    /// destination, or failed some time ago. Once it is complete and verified (IsGood), the members begin to stop.
+    /// Until then the result is a wait, or the snapshot's problem.</summary>
+    /// <param name="record">The hibernation's entry in the status, which names the snapshot.</param>
     private static ClusterAction FollowSnapshot(PlanContext context, HibernationRecord record) =>
         context.Observed.LastSnapshot switch
         {

@@ -7,6 +7,8 @@ namespace Kv.Operator.Clusters.Planning.Rules;
 /// caught up. A learner does not affect the quorum while it copies the data.</summary>
 public static class JoiningRules
 {
+    /// <summary>A learner is promoted to a voter once it has been caught up with the leader in this many observations
+    /// in a row.</summary>
     private const int ObservationsRequired = 2;
 
     /// <summary>Takes the next step for the member that is joining, or aborts a join that cannot succeed. Returns null
@@ -52,6 +54,9 @@ public static class JoiningRules
         return member.IsLearner ? ContinueAsLearner(context, member) : ContinueAsVoter(context, member);
     }
 
+    /// <summary>Labels the pod of a healthy voter that has finished joining, so that the client Service sends clients
+    /// to it. A new member's pod lacks that label, because clients must not reach a learner. Returns null if no such
+    /// pod lacks the label.</summary>
     public static ClusterAction? OpenToClients(PlanContext context)
     {
         foreach (MemberContext member in context.Members)
@@ -72,7 +77,8 @@ public static class JoiningRules
             ? context.Wait($"pod {member.Name} to become ready and join the client Service{member.ProblemSuffix}")
             : null;
 
-    /// <summary>Reports why a joining member is waiting, if no other rule found anything to fix.</summary>
+    /// <summary>Reports why a joining member cannot take its next step, if no earlier rule has found anything to fix.
+    /// Returns null if no member is joining.</summary>
     public static ClusterAction? AwaitJoin(PlanContext context)
     {
         MemberContext? member = context.Joiner;
@@ -132,6 +138,8 @@ public static class JoiningRules
     /// a usable pod.</summary>
     private static ClusterAction? EnsurePod(PlanContext context, MemberContext member)
     {
+        // A claim is annotated with the cluster ID (MarkedFor) once its member has data. Only a member that has never
+        // had data starts with an initial member list.
         bool isFirstStart = !member.HadData && member.Volume!.MarkedFor == 0;
         if (member.Pod is null)
         {
@@ -139,6 +147,8 @@ public static class JoiningRules
                 ? new ClusterAction.CreatePod(
                     member.Name, PodStart.JoinCluster, context.InitialCluster(), "The member was added as a learner.")
                 : new ClusterAction.CreatePod(member.Name, PodStart.Resume, "", "The member has its data but no pod.");
+
+            // If each member needs a node of its own, the new pod must keep off the nodes of the other members.
             AvoidedPlaces? taken =
                 isFirstStart && context.Desired.NeedsOwnNodes ? VacancyRules.FullNodes(context) : null;
             return create with { Avoids = PlacementRules.PlacesToAvoid(context) ?? taken };
@@ -158,11 +168,18 @@ public static class JoiningRules
             : null;
     }
 
+    /// <summary>Takes the next step for a joining member that is a learner: annotates its claim with the cluster ID
+    /// once the member answers, and promotes it to a voter once it has caught up. If spec.replicas was lowered
+    /// meanwhile, the member is removed instead. Returns null while the promotion waits for the voters to agree on the
+    /// member list.</summary>
     private static ClusterAction? ContinueAsLearner(PlanContext context, MemberContext member)
     {
         if (IsTooMany(context))
         {
             const string Why = "It is no longer needed to reach spec.replicas.";
+
+            // A learner whose claim has no cluster ID yet has no data worth keeping. Any other learner leaves as in a
+            // scale-down, so that the retention policy applies to its volume.
             return member.Volume!.MarkedFor == 0
                 ? AbortJoin(member, Why)
                 : new ClusterAction.EnterPhase(member.Name, MemberPhase.Leaving, Why);
@@ -211,6 +228,9 @@ public static class JoiningRules
             : context.Wait("more voters to become healthy");
     }
 
+    /// <summary>Completes the join of a member that the member list already shows as a voter: annotates its claim with
+    /// the cluster ID, and then puts the member in the phase Ready. Returns null while some member has not applied the
+    /// promotion from learner to voter yet.</summary>
     private static ClusterAction? ContinueAsVoter(PlanContext context, MemberContext member)
     {
         if (member.Answer is not { } answer || !IsOfThisCluster(context, member, answer))
@@ -230,20 +250,24 @@ public static class JoiningRules
     private static ClusterAction.EnterPhase Finish(MemberContext member) =>
         new(member.Name, MemberPhase.Ready, "It joined as a voter.") { IsEndOfJoining = true };
 
+    /// <summary>Annotates the member's claim with the cluster ID, which records that the volume now holds this
+    /// cluster's data. Returns null if the claim already has that annotation.</summary>
     private static ClusterAction.MarkVolume? MarkVolume(PlanContext context, MemberContext member) =>
         member.Volume!.MarkedFor == 0
             ? new ClusterAction.MarkVolume(
                 member.Name, member.Volume.Uid, context.Observed.Record.ClusterId, "It now holds the cluster's data.")
             : null;
 
+    /// <summary>Whether more members have joined or are joining than spec.replicas asks for.</summary>
     private static bool IsTooMany(PlanContext context) => context.StayingCount > context.Desired.Replicas;
 
     private static bool IsOfThisCluster(PlanContext context, MemberContext member, ObservedMemberStatus answer) =>
         answer.ClusterId == context.Observed.Record.ClusterId && answer.Id == member.Entry!.Id;
 
-    /// <summary>Ends the member's join, so that the removal rules remove it. A member that is a voter, or that has data
-    /// but is missing from the member list, may have voted already. Such a member is recorded as a failed voter, and
-    /// not as an aborted join.</summary>
+    /// <summary>Aborts the member's join by marking the member as one to replace, so that the removal rules remove it.
+    /// A member that is a voter may have voted already, and so may a member that is missing from the member list
+    /// although its claim is annotated with the cluster ID (MarkedFor). Such a member is recorded as a voter with bad
+    /// data, whose volume stays until its replacement votes. Any other member is recorded as an aborted join.</summary>
     internal static ClusterAction.EnterPhase AbortJoin(MemberContext member, string why)
     {
         bool mayHaveVoted = member.IsVoter || member is { Entry: null, Volume.MarkedFor: not 0 };

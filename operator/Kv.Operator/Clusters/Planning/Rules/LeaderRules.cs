@@ -8,6 +8,9 @@ namespace Kv.Operator.Clusters.Planning.Rules;
 /// transfer succeeds, so that it cannot take effect much later.</summary>
 public static class LeaderRules
 {
+    /// <summary>Transfers the leadership to the member that a user has named in the KvCluster's move-leader annotation.
+    /// Removes the annotation instead once that member leads, if the member is no healthy voter, if no leader is known,
+    /// or if the transfer has failed too often. Returns null if there is no such annotation.</summary>
     public static ClusterAction? Move(PlanContext context)
     {
         if (context.Desired.LeaderRequest is not { } name)

@@ -37,12 +37,19 @@ public static class LifecycleRules
             ? new ClusterAction.Nothing("Reconciliation is paused. Set spec.paused to false to resume.")
             : null;
 
+    /// <summary>Blocks the plan if the spec is invalid and no earlier valid spec is known. Returns null
+    /// otherwise.</summary>
     public static ClusterAction? RefuseInvalid(PlanContext context) =>
         context.Desired.Problem is { } problem ? new ClusterAction.Blocked(BlockReason.InvalidSpec, problem) : null;
 
+    /// <summary>Reports that the present spec is invalid, while the operator goes on with the last valid settings.
+    /// Returns null if the present spec is in force.</summary>
     public static ClusterAction? ReportRefusal(PlanContext context) =>
         context.Desired.Refusal is { } refusal ? new ClusterAction.Blocked(BlockReason.InvalidSpec, refusal) : null;
 
+    /// <summary>Handles the next member's claim while the KvCluster is being deleted. The claim is kept if
+    /// spec.storage.retention.whenDeleted says so, or if it holds another cluster's data. Otherwise it is deleted, and
+    /// the deletion is awaited. Returns null once every claim of the cluster is kept or gone.</summary>
     private static ClusterAction? RetainOrDeleteNextVolume(PlanContext context)
     {
         foreach (ObservedVolume volume in context.Observed.Volumes)

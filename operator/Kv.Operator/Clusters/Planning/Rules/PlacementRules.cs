@@ -8,6 +8,9 @@ namespace Kv.Operator.Clusters.Planning.Rules;
 /// voter, and can be cancelled at any time.</summary>
 public static class PlacementRules
 {
+    /// <summary>Starts to move a member off a node or zone whose loss would cost the quorum, by marking the member as
+    /// one to replace. The scaling rules then add its replacement in a better place. Returns null if the cluster is not
+    /// healthy and settled, if the risk has not lasted long enough, or if no move would help.</summary>
     public static ClusterAction? Move(PlanContext context)
     {
         bool isCalm = !context.IsAdopting && context.Quorum.AreAllHealthy && context.DoViewsAgree;
@@ -74,6 +77,7 @@ public static class PlacementRules
         if (context.HasAlarm(AlarmKind.Corrupt))
             return "a member has a CORRUPT alarm";
 
+        // The joiner is the new member that is to take over from the moved member, and the age is that of the move.
         MemberContext? joiner = context.Joiner;
         TimeSpan age = context.Now - member.Record.Since;
         if (age >= times.LearnerDeadline && joiner is not { Pod.IsAdvancing: true })

@@ -7,21 +7,31 @@ namespace Kv.Operator.Clusters.Planning.Rules;
 /// the user. If the failed machines come back, the quorum returns without intervention.</summary>
 public static class QuorumRules
 {
+    /// <summary>Blocks the plan if the cluster has no quorum and every volume with its data is lost, so that the user
+    /// restores a backup. The operator must not start such a cluster again on empty volumes. Returns null in any other
+    /// case.</summary>
     public static ClusterAction? ReportLostData(PlanContext context)
     {
         MemberContext[] hadData = [.. context.Members.Where(member => member.HadData)];
         bool haveAllLostData = hadData.Length > 0 && hadData.All(member => !member.HasData);
+
+        // MarkedFor is the cluster ID in a claim's annotation, so 0 means that the claim is not known to have data. A
+        // retained claim belongs to no member any more.
         bool isNoVolumeLeft =
             context.Observed.Volumes.All(volume => volume.IsRetained || volume.MarkedFor == 0 || volume.IsLost);
         if (!haveAllLostData || !isNoVolumeLeft || context.Quorum.Holds)
             return null;
 
+        // If the user has already asked for a restore with an invalid annotation, that mistake is reported instead.
         return RecoveryRules.RefuseRequest(context) ?? new ClusterAction.Blocked(
             BlockReason.DataLost,
             "All volumes with the cluster's data are lost. " +
             "Recover the cluster from a snapshot or its archive with a KvRestore.");
     }
 
+    /// <summary>Ends the plan while the cluster has no quorum, because the later rules need one. A brief loss is
+    /// reported as a wait, and a lasting loss as a problem, both with the unavailable members. The only change that
+    /// this rule makes is to expand the volume of a failing member. Returns null if the cluster has a quorum.</summary>
     public static ClusterAction? WaitForQuorum(PlanContext context)
     {
         if (context.Quorum.Holds)
@@ -52,6 +62,8 @@ public static class QuorumRules
             : context.Wait($"a quorum of voters{text}");
     }
 
+    /// <summary>Returns the reason why a member is unavailable, in parentheses, to follow the member's name in a status
+    /// message. Returns an empty string if no reason is known.</summary>
     private static string Problem(MemberContext member) => member switch
     {
         { HasVolume: false } => " (its volume is lost)",

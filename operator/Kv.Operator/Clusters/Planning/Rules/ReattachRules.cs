@@ -12,6 +12,9 @@ public static class ReattachRules
     public static ClusterAction? DeleteFailedPod(PlanContext context) =>
         context.Members.Select(member => DeleteFailedPod(context, member)).FirstOrDefault(action => action is not null);
 
+    /// <summary>Deletes the given member's pod so that a later pass creates it again, if the pod fails and should get
+    /// other settings, or if it is in a terminal phase. A finished pod that has only inspected the volume stays,
+    /// because it holds the result. Returns null if the pod stays, is already terminating or does not exist.</summary>
     internal static ClusterAction? DeleteFailedPod(PlanContext context, MemberContext member)
     {
         if (member.Pod is not { IsTerminating: false } pod)
@@ -24,6 +27,8 @@ public static class ReattachRules
             : null;
     }
 
+    /// <summary>Creates the missing pod of a member whose volume still has its data, so that the member starts again
+    /// from that data. Returns null if no member needs such a pod.</summary>
     public static ClusterAction? Reattach(PlanContext context)
     {
         foreach (MemberContext member in context.Members)

@@ -12,6 +12,7 @@ public static class RebuildRules
     /// null if there is nothing to rebuild.</summary>
     public static ClusterAction? RebuildStatus(PlanContext context)
     {
+        // Claims that a deleted KvCluster of this name has left are taken over first, and then count as ours below.
         if (ResumeRules.Resume(context) is { } resuming)
             return resuming;
 
@@ -20,6 +21,8 @@ public static class RebuildRules
             .. context.Observed.Volumes
                 .Where(volume => volume is { IsOurs: true, IsRetained: false, IsTerminating: false }),
         ];
+
+        // MarkedFor is the cluster ID that the operator has noted in a claim's annotation, or 0 if there is none.
         if (!context.HasFormed && ours.FirstOrDefault(volume => volume.MarkedFor != 0) is { } marked)
         {
             return new ClusterAction.RecordClusterId(
@@ -78,6 +81,8 @@ public static class RebuildRules
             return new ClusterAction.Join(volume.Member, serial, IsSeed: true, why);
         }
 
+        // A claim gets the cluster ID (MarkedFor) only once its member has data, so a member without it is still
+        // joining.
         MemberPhase phase = volume.MarkedFor == 0 ? MemberPhase.Joining : MemberPhase.Ready;
         return new ClusterAction.RebuildStatus(
             volume.Member, serial, phase, "It has a volume but was missing from the status.");

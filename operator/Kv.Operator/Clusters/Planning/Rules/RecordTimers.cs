@@ -8,10 +8,16 @@ namespace Kv.Operator.Clusters.Planning.Rules;
 /// of operations that have ended are dropped.</summary>
 public static class RecordTimers
 {
+    /// <summary>Returns the cluster's record (the operator's own state in the KvCluster's status), brought up to date
+    /// with what a pass has observed. The method starts or clears the timestamps of lasting problems, such as a lost
+    /// quorum or an unhealthy member. It drops the entries of a hibernation, rolling update or upgrade that has ended,
+    /// and fills in values that a new or lost status lacks.</summary>
     public static ClusterRecord Refresh(DesiredCluster desired, ObservedCluster observed)
     {
         var context = new PlanContext(desired, observed);
         HibernationRecord? hibernation = HibernationRules.IsOver(context) ? null : observed.Record.Hibernation;
+
+        // Members that are stopped on purpose, or are still waking, count neither as failed nor as a lost quorum.
         bool isAsleep = hibernation is { ExplainsSilence: true };
         bool isQuorumLost = context.HasFormed && !context.Quorum.Holds && !isAsleep;
         ClusterRecord record = observed.Record;
@@ -24,6 +30,8 @@ public static class RecordTimers
             QuorumLostSince = RunTimer(isQuorumLost, record.QuorumLostSince, observed.Now),
             ReplacingSince = RunTimer(context.IsReplacing, record.ReplacingSince, observed.Now),
             Hibernation = hibernation,
+
+            // The ID that the cluster had before it became a standby, which follows a cluster at another site.
             SetAside = StandbyRules.RecallSetAside(context),
             Tls = record.Tls ?? (context.HasFormed ? TlsRules.Recall(context) : null),
             FailedRollout = TemplateRules.FailureToKeep(context),
@@ -40,6 +48,10 @@ public static class RecordTimers
     private static DateTimeOffset? RunTimer(bool holds, DateTimeOffset? recorded, DateTimeOffset now) =>
         holds ? recorded ?? now : null;
 
+    /// <summary>Returns a member's entry for the status, with the time since which the member has been unhealthy
+    /// (SilentSince) brought up to date. The repair rules measure their timeouts from that time. The time and the count
+    /// of repair restarts are cleared once the member is healthy.</summary>
+    /// <param name="isAsleep">Whether the members are down on purpose, because of a hibernation.</param>
     private static MemberRecord Refresh(MemberContext member, bool isAsleep, DateTimeOffset now)
     {
         // A joining member needs no timer for its silence, because a join has its own deadline.

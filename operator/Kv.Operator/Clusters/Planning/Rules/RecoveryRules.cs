@@ -14,6 +14,11 @@ public static class RecoveryRules
     /// After this time, the status suggests that the pod's node may be down.</summary>
     private static readonly TimeSpan UsualStop = TimeSpan.FromMinutes(2);
 
+    /// <summary>Begins a recovery, which replaces the cluster's data as a confirmed KvRestore asks, or takes the next
+    /// step of the recovery in progress. Every recovery first stops all members (the step Fencing). It then either
+    /// makes one surviving member the only member (Forcing and Restarting), or starts a new member on a volume with
+    /// restored data (Seeding) and takes the old volumes out of use (Clearing). Returns null if no recovery is due or
+    /// in progress, or if the bootstrap rule has to form the restored cluster.</summary>
     public static ClusterAction? Recover(PlanContext context)
     {
         if (Begin(context) is { } beginning)
@@ -25,6 +30,8 @@ public static class RecoveryRules
             { Step: RecoveryStep.Forcing } recovery => SurvivorRules.Force(context, recovery),
             { Step: RecoveryStep.Restarting } recovery => SurvivorRules.Restart(context, recovery),
             { Step: RecoveryStep.Ending } recovery => End(context, recovery),
+
+            // Only an earlier release of the operator began recoveries without a member whose volume has the data.
             { Member: "" } recovery => FinishUnprepared(context, recovery),
             { Step: RecoveryStep.Seeding } recovery => SwitchRules.Seed(context, recovery),
             var recovery => SwitchRules.Clear(context, recovery),
@@ -96,6 +103,10 @@ public static class RecoveryRules
             : null;
     }
 
+    /// <summary>Fences the next volume that the recovered cluster does not use: the claim and its data are kept and get
+    /// the recovery's number, but no member may start from them. Returns null if no such volume is left.</summary>
+    /// <param name="recovery">The replacement of the cluster's data that is in progress.</param>
+    /// <param name="isOther">Whether the member with this name is not part of the recovered cluster.</param>
     internal static ClusterAction? FenceVolume(PlanContext context, RecoveryRecord recovery, Func<string, bool> isOther)
     {
         const string Why = "Its data is kept, but the recovered cluster does not use it.";
@@ -108,6 +119,9 @@ public static class RecoveryRules
     internal static ClusterAction.DeletePod DeletePod(ObservedPod pod, string why) =>
         new(pod.Member, pod.Uid, pod.Version, why);
 
+    /// <summary>Waits for a pod that a recovery (the replacement of the cluster's data) has deleted to terminate. If
+    /// the pod's node is down or the wait is unusually long, the message also tells the user how to release the
+    /// pod.</summary>
     internal static ClusterAction.Wait AwaitEnd(PlanContext context, ObservedPod pod) =>
         pod.NodeDownSince is null && context.Now - context.Observed.Record.Recovery!.StartedAt < UsualStop
             ? context.Wait($"pod {pod.Member} to terminate")
@@ -115,6 +129,8 @@ public static class RecoveryRules
                 $"pod {pod.Member} to terminate. If its node{(pod.Node.Length > 0 ? " " + pod.Node : "")} is " +
                 "permanently down, add the taint node.kubernetes.io/out-of-service to the node");
 
+    /// <summary>Begins a recovery (the replacement of the cluster's data) for the first confirmed KvRestore that may
+    /// begin now, by saving that recovery in the status. Returns null if there is no such KvRestore.</summary>
     private static ClusterAction.BeginRecovery? Begin(PlanContext context) =>
         context.Observed.Restores.FirstOrDefault(restore => MayBegin(context, restore)) is { } due
             ? new ClusterAction.BeginRecovery(
@@ -122,6 +138,9 @@ public static class RecoveryRules
                 $"Starting the requested recovery from {due.Recovery.DescribeSource()}.")
             : null;
 
+    /// <summary>Whether a confirmed KvRestore may begin to replace the cluster's data now. What the user has confirmed
+    /// must still fit the cluster's state, the volume with the data to start from must exist, and there must be nothing
+    /// left to wait for, such as proof that the quorum is lost.</summary>
     private static bool MayBegin(PlanContext context, ObservedRestore restore)
     {
         bool isPlanVoid = RestoreChecks.WhyVoid(context, restore) is not null;
@@ -131,6 +150,10 @@ public static class RecoveryRules
         return hasVolume && RestoreChecks.Awaited(context, restore.Recovery.Source, restore.NeedsQuorumLoss) is null;
     }
 
+    /// <summary>Returns the step with which a recovery (the replacement of the cluster's data) goes on once all members
+    /// have stopped. Forcing makes a surviving member the only member. Seeding starts a new member on the volume that
+    /// has the restored data. If no such volume was prepared, Clearing first takes the old volumes out of
+    /// use.</summary>
     private static RecoveryStep StepAfterStop(RecoveryRecord recovery)
     {
         if (recovery.Source == RecoverySource.Survivor)
@@ -138,8 +161,10 @@ public static class RecoveryRules
         return recovery.Member.Length > 0 ? RecoveryStep.Seeding : RecoveryStep.Clearing;
     }
 
-    /// <summary>Deletes the members' pods one by one, and advances the recovery once all members have stopped.
-    /// </summary>
+    /// <summary>Takes the first step of a recovery (the replacement of the cluster's data): deletes the members' pods
+    /// one by one, and advances the recovery once all have stopped. The leader and the member that supplies the data
+    /// stop last. A restore onto another volume is aborted if that volume is gone, or if the members of a cluster that
+    /// had a quorum do not stop in time.</summary>
     private static ClusterAction Stop(PlanContext context, RecoveryRecord recovery)
     {
         RecoveryStep next = StepAfterStop(recovery);
@@ -187,6 +212,9 @@ public static class RecoveryRules
             : null;
     }
 
+    /// <summary>Finishes a recovery that has replaced the cluster's data. If the KvCluster's recover annotation
+    /// requested the recovery, that annotation is removed first. The next pass then records the recovery as ended, with
+    /// a message that says where the data came from.</summary>
     private static ClusterAction End(PlanContext context, RecoveryRecord recovery)
     {
         if (context.Desired.Request?.Text == recovery.Request)

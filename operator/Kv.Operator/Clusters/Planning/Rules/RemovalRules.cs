@@ -12,8 +12,12 @@ namespace Kv.Operator.Clusters.Planning.Rules;
 /// replacement votes.</summary>
 public static class RemovalRules
 {
+    /// <summary>After this many failed leadership transfers in a row, the operator goes on without a
+    /// transfer.</summary>
     internal const int LeaderMovesMax = 3;
 
+    /// <summary>Returns the next step in removing any member that is leaving in a scale-down or is being replaced.
+    /// Returns null if there is no such member, or if all such members must wait.</summary>
     public static ClusterAction? Continue(PlanContext context)
     {
         return Departing(context).Select(member => Continue(context, member))
@@ -60,6 +64,9 @@ public static class RemovalRules
         // its replacement if the cluster can spare it. Otherwise a cluster of two would lose its quorum when that pod
         // ends.
         bool isEnding = member is { HasData: false, Pod.IsTerminating: true } && context.CanSpare(member);
+
+        // The member is no longer needed once spec.replicas other members are healthy, and at least one member that
+        // stays has an intact volume (IsSound).
         int others = context.Members.Count(other => other != member &&
             other is { IsHealthy: true, Record.Phase: MemberPhase.Ready or MemberPhase.Replacing });
         bool isReplaced = others >= context.Desired.Replicas && context.Ready.Any(other => other.IsSound);
@@ -69,6 +76,8 @@ public static class RemovalRules
     private static IEnumerable<MemberContext> Departing(PlanContext context) =>
         context.Members.Where(member => member.Record.Phase is MemberPhase.Leaving or MemberPhase.Replacing);
 
+    /// <summary>Returns the next step in removing one member: first from etcd's member list, and then its pod, its
+    /// volume and its entry in the status. Returns null while that step must wait.</summary>
     private static ClusterAction? Continue(PlanContext context, MemberContext member)
     {
         if (member.Entry is { } entry)
@@ -79,6 +88,10 @@ public static class RemovalRules
         return context.DoViewsAgree ? CleanUp(context, member) : null;
     }
 
+    /// <summary>Removes a departing member from etcd's member list, after transferring its leadership if it leads. If
+    /// spec.replicas was raised again during a scale-down, the member stays instead. Returns null while the removal
+    /// must wait: the voters disagree about the member list, the member must keep its vote until its replacement has
+    /// joined or is known to be schedulable, or the removal would cost the quorum.</summary>
     private static ClusterAction? RemoveFromMemberList(PlanContext context, MemberContext member, MemberEntry entry)
     {
         if (IsWantedAgain(context, member))
@@ -97,6 +110,9 @@ public static class RemovalRules
             ?? new ClusterAction.Remove(member.Name, entry.Id, member.Record.Reason);
     }
 
+    /// <summary>Whether the cluster keeps its quorum if this voter is removed now, even after the pods that are
+    /// terminating have stopped. The check is stricter for a member that leaves in a scale-down with its data intact,
+    /// because no replacement follows: a quorum of the remaining voters must then have intact volumes too.</summary>
     private static bool MayRemoveVoter(PlanContext context, MemberContext member)
     {
         bool isSurplus = member.Record.Phase == MemberPhase.Leaving && member.HasData;
@@ -170,6 +186,10 @@ public static class RemovalRules
     {
         if (member.Record.Cause == ReplacementCause.JoinAborted)
             return false;
+
+        // A sound member is healthy and has an intact volume. A replaced member's volume stays until spec.replicas
+        // members are sound. After a scale-down a quorum is enough, including healthy voters that the operator does not
+        // manage.
         int sound = context.Ready.Count(other => other.IsSound);
         return member.Record.Phase == MemberPhase.Replacing
             ? sound < context.Desired.Replicas

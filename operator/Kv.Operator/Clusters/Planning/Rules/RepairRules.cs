@@ -9,6 +9,8 @@ namespace Kv.Operator.Clusters.Planning.Rules;
 /// </summary>
 public static class RepairRules
 {
+    /// <summary>Chooses one action for the members that have joined but are now unhealthy or have lost their data.
+    /// Returns null only if there is no such member, so the later rules can rely on healthy members.</summary>
     public static ClusterAction? Repair(PlanContext context)
     {
         MemberContext[] unhealthy = [.. context.Ready.Where(member => !member.IsHealthy || !member.HasData)];
@@ -21,6 +23,10 @@ public static class RepairRules
             ?? actions.FirstOrDefault();
     }
 
+    /// <summary>Diagnoses one member that is unhealthy or has lost its data, and returns the mildest action that can
+    /// help. A member that has lost its data or its place in the member list, or that alone keeps crashing, is
+    /// replaced. A member without disk space gets a larger volume. A member on a dead node, or one that is the first to
+    /// try new pod settings, is waited for. Any other member is restarted after a delay.</summary>
     private static ClusterAction Repair(PlanContext context, MemberContext member)
     {
         if (member.Entry is null)
@@ -41,6 +47,8 @@ public static class RepairRules
             return context.Wait($"pod {member.Name} to terminate and be recreated");
         if (member.Pod.LacksRoomToCatchUp)
             return MakeRoom(context, member);
+
+        // A problem other than bad data may be a full disk, so a pending expansion is tried before anything else.
         bool mayGrow = (member.Pod.HasExternalProblem || member.Pod.LacksRoomToRepair) &&
             context.Observed.ResizeRefusal is null;
         if (mayGrow && VolumeRules.GrowFirst(context, member) is { } growing)
@@ -54,6 +62,8 @@ public static class RepairRules
                 $"It keeps crashing while other members run with the same settings{member.ProblemSuffix}.");
         }
 
+        // The canary is a member that is trying the new settings of a rolling update. Those settings are the likely
+        // cause, so the member is neither restarted nor replaced.
         if (IsCanary(context, member))
             return AwaitCanary(context, member);
 
@@ -91,6 +101,7 @@ public static class RepairRules
     private static ClusterAction.EnterPhase Replace(MemberContext member, ReplacementCause cause, string why) =>
         new(member.Name, MemberPhase.Replacing, why) { Cause = cause };
 
+    /// <summary>Returns the sentence for the status that says how the member has lost its data.</summary>
     private static string DescribeDataLoss(MemberContext member) => member.Volume switch
     {
         null => "Its PersistentVolumeClaim is missing.",
@@ -117,6 +128,9 @@ public static class RepairRules
         !member.IsOutdated && member.Record.RolledTo == context.Desired.Template &&
         member.Record.Served != context.Desired.Template && context.Ready.Any(other => other.IsOutdated);
 
+    /// <summary>Waits for an unhealthy member that is trying the new settings of a rolling update (the canary). Once
+    /// the update's deadline has passed and the member makes no progress, reports the update as stalled
+    /// instead.</summary>
     private static ClusterAction AwaitCanary(PlanContext context, MemberContext member)
     {
         bool isStalled = context.Now - member.Pod!.CreatedAt >= context.Desired.Times.RollDeadline;
@@ -176,6 +190,9 @@ public static class RepairRules
     {
         TimeSpan timeout = context.Desired.Times.NodeTimeout;
         long seconds = (long)timeout.TotalSeconds;
+
+        // Both the node and the member must have been down for the whole timeout. A member that still serves reads is
+        // kept, whatever Kubernetes says about its node.
         bool isDead = member is { HasNodeTimedOut: true, Answer: not { ServesReads: true } } &&
             context.Now - member.Record.SilentSince >= timeout;
         return isDead

@@ -13,7 +13,8 @@ public static class RestoreChecks
     /// lose.</summary>
     public static readonly TimeSpan PlanLife = TimeSpan.FromMinutes(30);
 
-    /// <summary>Returns the reason why the restore must never begin, as a message for the user. Returns null if the
+    /// <summary>Checks whether the plan of a KvRestore, which told the user what the restore would keep and lose, still
+    /// fits the cluster. Returns the reason why the restore must never begin, as a message for the user, or null if the
     /// restore is still valid.</summary>
     public static string? WhyVoid(PlanContext context, ObservedRestore restore)
     {
@@ -21,6 +22,8 @@ public static class RestoreChecks
         RecoveryRecord recovery = restore.Recovery;
         if (record.ClusterId != restore.ClusterId || context.NextRecoveryNumber != recovery.Number)
             return "The cluster has been restored or replaced in the meantime.";
+
+        // A seal bans all writes, so that a cluster at another site can take over. Restored data would have no seal.
         if (context.Desired.Seal is not null)
             return IsSealed;
 
@@ -33,9 +36,14 @@ public static class RestoreChecks
             return "The plan was not confirmed and begun in time.";
         if (restore.QuorumLostSince is { } lost && (context.Quorum.Holds || record.QuorumLostSince != lost))
             return "The cluster has had a quorum again in the meantime.";
+
+        // The restored cluster must begin at a higher revision (NewRevision) than clients have seen, with a margin for
+        // the writes until the members stop. MayGoBack means that the user has accepted a lower revision.
         long? room = recovery.NewRevision - context.Observed.Answers.Max(each => (long?)each.Revision);
         if (recovery.NewRevision > 0 && room < RevisionFloor.StopMargin && !restore.MayGoBack)
             return "The cluster's revision has caught up with the one with which the restored cluster would begin.";
+
+        // The remaining checks apply only if the cluster is rebuilt from the data of one surviving member.
         if (recovery.Source != RecoverySource.Survivor)
             return null;
         if (ProblemOfSurvivor(context, recovery.Member) is { } problem)
@@ -74,7 +82,9 @@ public static class RestoreChecks
     }
 
     /// <summary>Whether another restore may replace the restore that is in progress. This must be possible when the
-    /// restore in progress cannot be withdrawn and may never finish.</summary>
+    /// restore in progress cannot be withdrawn and may never finish. That is so while a surviving member is being made
+    /// the only member and has no quorum yet (Forcing, Restarting), and in the first steps (Fencing, Seeding) if there
+    /// is no old cluster to return to.</summary>
     public static bool IsReplaceable(PlanContext context) => context.Observed.Record.Recovery?.Step switch
     {
         RecoveryStep.Forcing or RecoveryStep.Restarting => !context.Quorum.Holds,
@@ -137,6 +147,10 @@ public static class RestoreChecks
         context.Observed.Volumes.FirstOrDefault(volume => volume.Member == recovery.Member &&
             volume is { IsOurs: true, IsTerminating: false, IsLost: false, Origin: VolumeOrigin.Here });
 
+    /// <summary>Checks a KvRestore that promotes a standby (a cluster that only replays another site's log) to a
+    /// serving cluster. Returns the reason why the promotion must never begin, or null if it is still valid. It is void
+    /// if the standby was promoted already, or if the standby has moved to another volume before the promotion was
+    /// committed.</summary>
     private static string? WhyPromotionVoid(PlanContext context, ObservedRestore promotion)
     {
         // The promotion of a standby to a serving cluster is void if its claim no longer belongs to a standby. If the
@@ -145,6 +159,8 @@ public static class RestoreChecks
         ObservedVolume? volume = VolumeOf(context, promotion.Recovery);
         if (volume is { IsStandby: false })
             return "The standby has been promoted already.";
+
+        // A committed promotion can no longer be called off, and so has no expiry.
         bool isCommitted = promotion.ExpiresAt is null;
         return !isCommitted && volume is not null && volume != StandbyRules.VolumeOf(context)
             ? "The standby has moved to another volume in the meantime."
@@ -160,6 +176,8 @@ public static class RestoreChecks
         if (!context.Ready.Any(member => member.IsOutdated))
             return null;
 
+        // The spec has changed. The restored cluster would get the new settings, so one member must prove them first,
+        // unless the rollout has stopped or waits for its window, in which case the old settings are used.
         MemberContext[] updated = [.. context.Members.Where(member => member.IsUpdated)];
         bool hasNewSpecWorked = updated.Any(member => member.IsHealthy);
         bool awaitsWindow = updated.Length == 0 && context.IsRolloutDeferred;

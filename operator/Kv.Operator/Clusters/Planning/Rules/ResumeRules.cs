@@ -10,14 +10,21 @@ internal static class ResumeRules
 {
     internal const string Field = "spec.storage.resumeFrom";
 
+    /// <summary>Takes the next step in starting a new KvCluster from the claims that a deleted KvCluster of the same
+    /// name has left, or that a backup tool has restored. Each call takes over one claim, or passes copied volumes on
+    /// to <see cref="CopyRules"/>. The plan is blocked if the user must decide which data to use. Returns null if the
+    /// cluster already has an ID or members, is being restored, or has no claim to take over.</summary>
     public static ClusterAction? Resume(PlanContext context)
     {
         if (context.HasFormed || context.Members.Count > 0 || context.Observed.Record.Recovery is not null)
             return null;
 
+        // A copied volume has already been chosen as the start of a new cluster, so there is nothing left to decide.
         if (context.Observed.Volumes.Any(volume => volume.IsChosenCopy))
             return null;
 
+        // MarkedFor is the ID of the cluster whose data a claim holds. A left-over claim comes from an earlier
+        // KvCluster, and a stale claim has data that is known to be out of date.
         ObservedVolume[] marked =
         [
             .. context.Observed.Volumes.Where(volume => volume is { MarkedFor: not 0, IsTerminating: false } &&
@@ -99,6 +106,9 @@ internal static class ResumeRules
                 "If it has no quorum after it resumes, recover it with a KvRestore.";
     }
 
+    /// <summary>Takes the next step in starting from the volumes of the deleted cluster with the given ID. If all their
+    /// data was written on these very volumes, the next claim is simply taken over. Otherwise they may be copies, which
+    /// <see cref="CopyRules"/> must inspect first. Returns null if no usable volume has that cluster's data.</summary>
     private static ClusterAction? Use(PlanContext context, ObservedVolume[] usable, ulong clusterId)
     {
         ObservedVolume[] volumes = [.. usable.Where(volume => volume.MarkedFor == clusterId)];
@@ -107,11 +117,16 @@ internal static class ResumeRules
             : CopyRules.Choose(context, volumes);
     }
 
+    /// <summary>Takes over the next left-over claim that holds data of the cluster with the given ID. Returns null if
+    /// there is none.</summary>
     private static ClusterAction.ResumeVolume? TakeNext(IEnumerable<ObservedVolume> usable, ulong clusterId) =>
         usable.FirstOrDefault(volume => volume.MarkedFor == clusterId) is { } next
             ? new ClusterAction.ResumeVolume(next.Member, next.Uid, $"It holds data of the cluster {clusterId:x}.")
             : null;
 
+    /// <summary>Blocks the plan until the user says in spec.storage.resumeFrom which old volumes to start from. The
+    /// message states the problem, and lists each possible value: the ID of each deleted cluster that has usable
+    /// volumes, and None.</summary>
     private static ClusterAction.Blocked AskUser(string problem, ObservedVolume[] usable)
     {
         IEnumerable<string> choices = usable.OrderBy(volume => volume.Member, StringComparer.Ordinal)

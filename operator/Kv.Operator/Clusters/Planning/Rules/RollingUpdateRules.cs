@@ -12,6 +12,7 @@ public static class RollingUpdateRules
     /// or by a bug in the new version.</summary>
     public static ClusterAction? CompareMembers(PlanContext context)
     {
+        // The saved text is the hash of the pod template that is being rolled out, followed by the member IDs.
         string before = context.Observed.Record.MembersBeforeRoll;
         if (before.Length == 0 || before == ClusterRecord.FormatRoll(context.Desired.Template, context.MembersNow()))
             return null;
@@ -31,6 +32,7 @@ public static class RollingUpdateRules
     /// complete or the spec now asks for other settings.</summary>
     internal static bool IsRollOver(PlanContext context)
     {
+        // The saved text is the hash of the pod template that is being rolled out, followed by the member IDs.
         string before = context.Observed.Record.MembersBeforeRoll;
         bool isForOtherTemplate = !before.StartsWith(context.Desired.Template + " ", StringComparison.Ordinal);
         bool isDone = context.Observed.Members is not null &&
@@ -54,6 +56,7 @@ public static class RollingUpdateRules
         if (rolled.FirstOrDefault(member => !IsStable(context, member)) is { } unstable)
             return AwaitStability(context, unstable);
 
+        // A member on which these settings have failed before goes first, and otherwise the leader goes last.
         MemberContext next = outdated
             .OrderBy(member => member.Name != context.Rollout.Failure?.Member)
             .ThenBy(member => member.IsLeader)
@@ -87,11 +90,17 @@ public static class RollingUpdateRules
             };
     }
 
+    /// <summary>Whether a member with the new settings has done well enough for the rolling update to restart the next
+    /// member. Its pod must have been ready for a while, and its data must fit any quota or memory limit that the
+    /// update lowers.</summary>
     private static bool IsStable(PlanContext context, MemberContext member) =>
         member.Pod is { IsTerminating: false, ReadySince: { } since } &&
         context.Now - since >= context.Desired.Times.StableBeforeNext &&
         LoweredLimits.ExceededBy(context, member) is null;
 
+    /// <summary>Holds a rolling update back while an updated member is not stable yet. The result is normally a wait.
+    /// The update is reported as stalled instead if the member's data exceeds a lowered quota or memory limit, or if
+    /// its pod has not become ready by the deadline.</summary>
     private static ClusterAction AwaitStability(PlanContext context, MemberContext member)
     {
         if (LoweredLimits.ExceededBy(context, member) is { } exceeded)

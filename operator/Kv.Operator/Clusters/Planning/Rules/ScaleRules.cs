@@ -34,6 +34,9 @@ public static class ScaleRules
 
     public static ClusterAction? Scale(PlanContext context) => Grow(context) ?? Shrink(context);
 
+    /// <summary>Starts to add one member if the cluster has fewer than spec.replicas, by saving the new member in the
+    /// status. Waits instead while a voter is unhealthy. Returns null if no member is missing, or if another member is
+    /// still joining.</summary>
     private static ClusterAction? Grow(PlanContext context)
     {
         bool isJoining = context.Members.Any(member => member.Record.Phase == MemberPhase.Joining);
@@ -49,10 +52,15 @@ public static class ScaleRules
             IsSeed: false,
             $"spec.replicas is {context.Desired.Replicas}, and the member count is {context.StayingCount}.")
         {
+            // A new member normally gets pod settings that have already worked. It gets the spec's settings, although
+            // they have failed, if the failure may have come from an old volume that tied its pod to the wrong nodes.
             RollsTo = context.Rollout.TriesNewVolume ? context.Desired.Template : null,
         };
     }
 
+    /// <summary>Chooses one member to leave if the cluster has more than spec.replicas, and marks it for the removal
+    /// rules. Waits instead if too few of the remaining voters are healthy. Returns null if the cluster has no surplus
+    /// member.</summary>
     private static ClusterAction? Shrink(PlanContext context)
     {
         if (context.StayingCount <= context.Desired.Replicas)

@@ -63,6 +63,8 @@ public static class StandbyRules
         if (ofMembers.Length > 0)
             return inSpec;
 
+        // Only volumes that are out of use (fenced) remain. FencedBy numbers the operations that fenced them, so the
+        // highest number belongs to the cluster that served last, and MarkedFor is that cluster's ID.
         ObservedVolume? lastFenced =
             own.Where(volume => volume is { FencedBy: > 0, MarkedFor: not 0 }).MaxBy(volume => volume.FencedBy);
         return lastFenced?.MarkedFor ?? inSpec;
@@ -89,6 +91,8 @@ public static class StandbyRules
             [.. volumes.Where(volume => volume is { IsLeftOver: true, IsStale: false, MarkedFor: not 0 })];
         if (Array.Find(left, volume => volume.MarkedFor == context.Desired.SetAside) is { } old)
         {
+            // Each fenced volume carries the number of the operation that fenced it, by which a KvRestore can return to
+            // it. All volumes of one cluster get the same number.
             int number = volumes.Where(each => each.IsOurs && each.MarkedFor == old.MarkedFor)
                 .Max(each => each.FencedBy) ?? context.NextRecoveryNumber;
             return new ClusterAction.FenceVolume(old.Member, old.Uid, number, KeptBeside);
@@ -105,6 +109,10 @@ public static class StandbyRules
             "data again by setting spec.storage.resumeFrom to that ID instead. Otherwise both sites take writes.");
     }
 
+    /// <summary>Lets a standby (a cluster that only replays the backed-up log of another site) continue on the newest
+    /// volume that a deleted standby of the same name has left. The action makes the claim this KvCluster's, but keeps
+    /// it fenced, which means that no member may start from it. Returns null if there is no such volume, or if the
+    /// standby already has a volume.</summary>
     private static ClusterAction.FenceVolume? TakeEarlierVolume(PlanContext context, ObservedVolume[] volumes)
     {
         ObservedVolume? earlier = volumes.Where(volume => volume is { IsLeftOver: true, IsStandby: true })

@@ -34,6 +34,8 @@ internal static class SurvivorRules
 
         if (pod.IsTerminating)
             return AwaitEnd(context, pod);
+
+        // A pod carries the number of the recovery that started it with --force-new-cluster, or 0 if none did.
         if (pod.Recovery != recovery.Number)
             return DeletePod(pod, "The pod was not created for this recovery.");
         if (UnblockSurvivor(context, survivor) is { } mending)
@@ -66,6 +68,8 @@ internal static class SurvivorRules
 
         if (pod.IsTerminating)
             return AwaitEnd(context, pod);
+
+        // A pod with a recovery's number was started with --force-new-cluster, and must not keep that flag.
         if (pod.Recovery != 0)
             return DeletePod(pod, "The survivor must leave recovery mode before other members join.");
         if (UnblockSurvivor(context, survivor) is { } mending)

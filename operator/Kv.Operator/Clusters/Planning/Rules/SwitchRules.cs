@@ -13,11 +13,14 @@ internal static class SwitchRules
     /// the member may still be loading its data.</summary>
     private const int LoadingFactor = 4;
 
-    /// <summary>Starts the new member on the restored volume, and advances the recovery once that member serves. Until
-    /// then, the restore can be withdrawn or can time out.</summary>
+    /// <summary>Takes the next step in starting a restored cluster's first member on the volume with the restored data,
+    /// and advances the restore once that member serves. Until then the old cluster is intact, so the restore can be
+    /// withdrawn or can time out.</summary>
     public static ClusterAction Seed(PlanContext context, RecoveryRecord recovery)
     {
         ObservedPod? pod = context.Observed.Pods.FirstOrDefault(each => each.Member == recovery.Member);
+
+        // The successor's status is known only while the new member serves as the only member of its cluster.
         ObservedMemberStatus? serving = pod is { IsTerminating: false } ? context.Observed.Successor : null;
 
         // The restore can no longer be withdrawn once the new member has accepted writes, because a withdrawal would
@@ -33,6 +36,7 @@ internal static class SwitchRules
             };
         }
 
+        // A member that reports progress has no deadline, and one that merely shows no problem gets a longer one.
         string? problem = ProblemOfNewMember(context, pod);
         int factor = pod is not null && problem is null ? LoadingFactor : 1;
         string cause = $"{recovery.Member} does not serve the restored data{(problem is null ? "" : $": {problem}")}.";
@@ -86,6 +90,9 @@ internal static class SwitchRules
         if (RestoreChecks.VolumeOf(context, recovery) is null)
         {
             string gone = $"The volume of {recovery.Member}, which has the restored data, is gone.";
+
+            // A standby only replays another site's log, so it has no old cluster to return to. It stops its pods and
+            // begins to replay again.
             if (context is { HasFormed: false, Desired.IsStandby: true })
             {
                 ObservedPod? remaining =
@@ -119,6 +126,8 @@ internal static class SwitchRules
         return TimeSpan.FromSeconds(Math.Clamp((end - recovery.StartedAt).TotalSeconds, 0, mebibytes));
     }
 
+    /// <summary>Returns why a restored cluster's first member does not serve, as a clause for a status message: either
+    /// it denies the operator access, or its pod has a problem. Returns null if no problem is known.</summary>
     private static string? ProblemOfNewMember(PlanContext context, ObservedPod? pod)
     {
         if (context.Observed.SuccessorDenial is { } denial)

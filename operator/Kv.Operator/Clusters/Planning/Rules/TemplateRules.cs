@@ -118,11 +118,17 @@ public static class TemplateRules
         // before. The member's memory may fill only after the member has counted as stable.
         if (member.IsUpdated && LoweredLimits.ExceededBy(context, member) is { } exceeded)
             return before == template || before.Length == 0 ? exceeded.Earlier.Hash : before;
+
+        // The template counts as having worked once the pod has been ready for long enough, or if another member has
+        // worked with it. It also counts if the member has no earlier template to fall back on.
         bool isProven = before.Length == 0 || readyFor >= context.Desired.Times.StableBeforeNext ||
             context.Members.Any(other => other.Record.Served == template);
         return isProven ? template : before;
     }
 
+    /// <summary>Deletes the pod of a member that has failed with the spec's new settings, and records the failure, so
+    /// that the member's next pod gets the settings with which it last worked. Returns null if the member has not
+    /// failed, or has no earlier settings to return to.</summary>
     private static ClusterAction.DeletePod? TakeBack(PlanContext context, MemberContext member, ObservedPod pod)
     {
         if (context.Rollout.WayBackOf(member) is not { } back || !HasFailed(context, member, pod, back))
@@ -135,10 +141,17 @@ public static class TemplateRules
         };
     }
 
+    /// <summary>Deletes the pod of a member that is down with older settings than the spec's, so that its next pod gets
+    /// settings that may cure it. If the member is already due for other settings than its pod has, that happens at
+    /// once. Otherwise the member gets the spec's settings only after it has failed for long enough, and only if those
+    /// settings may be tried now. Returns null if the pod stays.</summary>
     private static ClusterAction.DeletePod? GiveNewSettings(PlanContext context, MemberContext member, ObservedPod pod)
     {
         if (!member.IsDown || pod.IsAdvancing)
             return null;
+
+        // These are the earlier settings that the member's next pod would get; null means that it would get the spec's.
+        // BuildsAs is the hash that the same settings have with the present state of TLS.
         PodTemplate? own = context.Rollout.NextFor(member.Name);
         if (own is null || (pod.Template != own.Hash && pod.Template != own.BuildsAs))
             return Delete(pod, "The pod is not running, and its settings are outdated.");
@@ -161,6 +174,11 @@ public static class TemplateRules
     private static ClusterAction.DeletePod Delete(ObservedPod pod, string why) =>
         new(pod.Member, pod.Uid, pod.Version, why);
 
+    /// <summary>Whether a member has failed with the spec's new settings, so that it should get its earlier settings
+    /// back. An unhealthy member has failed if its pod has ended, or if it has been failing for too long without
+    /// progress. A healthy member has failed if its pod stays unready or its data exceeds a lowered limit, provided
+    /// that the quorum allows stopping it.</summary>
+    /// <param name="back">The earlier settings to which the member would return.</param>
     private static bool HasFailed(PlanContext context, MemberContext member, ObservedPod pod, PodTemplate back)
     {
         if (pod.Inspection is not null || IsCrowdedOut(pod, back))
@@ -199,6 +217,11 @@ public static class TemplateRules
         return Exits(pod) ? times.FailingBeforeChange : times.RollDeadline;
     }
 
+    /// <summary>How long a member may fail with new settings before it gets its old ones back, while the cluster has no
+    /// quorum and needs that member's vote. The time is short, because the outage lasts meanwhile. It is shortest if
+    /// the pod cannot run at all, and if the old settings are known to work.</summary>
+    /// <param name="wasServing">Whether a rolling update has stopped the member, which shows that the member worked
+    /// with its old settings until then.</param>
     private static TimeSpan PatienceInOutage(PlanContext context, ObservedPod pod, bool wasServing)
     {
         TimeSpan brief = context.Desired.Times.FailingBeforeChange;
@@ -220,6 +243,8 @@ public static class TemplateRules
     private static bool IsStuck(PlanContext context, MemberContext member, ObservedPod pod, PodTemplate own)
     {
         PlanTimeouts times = context.Desired.Times;
+
+        // The old settings name an image, a Secret or a ConfigMap that is missing, and that the spec no longer names.
         if (pod.AwaitsDroppedObject)
             return true;
         if (pod.IsFinished || IsCrowdedOut(pod, own))

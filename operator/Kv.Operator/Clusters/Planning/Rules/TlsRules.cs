@@ -26,8 +26,8 @@ public static class TlsRules
     private static readonly TimeSpan Recheck = TimeSpan.FromSeconds(3);
 
     /// <summary>Records the next step of a change to TLS, or returns null if no step can be taken now. This rule runs
-    /// before the rules that create pods, because the pod template depends on the step that status.tls
-    /// records.</summary>
+    /// before the rules that create pods, because the pod template depends on the step that status.tls records. If this
+    /// pass has computed the template for another step, the rule waits for the next pass.</summary>
     public static ClusterAction? Advance(PlanContext context) =>
         context.Observed.Record.Tls is { } record && record != context.Desired.TlsOfTemplate
             ? context.Wait("the status to show how the members use TLS")
@@ -40,6 +40,10 @@ public static class TlsRules
         .Where(step => step != AwaitWindow(context)).OrderBy(step => step is not ClusterAction.Blocked)
         .FirstOrDefault();
 
+    /// <summary>Changes the next member's peer URL in etcd's member list between http and https, after the peer port
+    /// has switched to or from TLS. Returns null if all URLs have the right scheme. It also returns null while the
+    /// change is unsafe, because a voter is unhealthy, the voters disagree about the member list, or a pod still
+    /// refuses the new scheme.</summary>
     public static ClusterAction? UpdatePeerUrl(PlanContext context)
     {
         if (context.Observed.Record.Tls?.Peer is not { } state || FindWrongPeerUrl(context, state) is not { } entry)
@@ -73,6 +77,10 @@ public static class TlsRules
                 .. context.Observed.Pods.Where(pod => pod.IsOurs || pod.IsLeftOver)
                     .Select(pod => pod.ModeOf(desired.Port)).OfType<TlsMode>().Distinct(),
             ];
+
+            // If all pods accept only one protocol, that is the mode. Otherwise a change is halfway, and the mode must
+            // accept both. It prefers the protocol that some pod insists on, or else the protocol that the spec leads
+            // to.
             TlsMode mode = modes switch
             {
                 [] => record.Of(desired.Port).Mode,
@@ -99,6 +107,8 @@ public static class TlsRules
         if (state.Mode == desired.Mode)
             return null;
 
+        // The port moves one mode towards the spec: Plain, PlainPreferred, TlsPreferred, Tls, or the reverse. The three
+        // cases below begin to accept both protocols, change the preferred protocol, and refuse the other protocol.
         var next = new TlsState(state.Mode < desired.Mode ? state.Mode + 1 : state.Mode - 1);
         string port = desired.Port.ToString().ToLowerInvariant();
         if (!state.AcceptsBoth)
@@ -129,6 +139,8 @@ public static class TlsRules
         // may lack a quorum because some use TLS and others plain text, and accepting both protocols repairs that.
         if (context.Observed.Members is null)
             return context.HasLostQuorum ? null : context.Wait("a quorum of voters");
+
+        // A member that can accept both protocols on one port also lists that port's clients (PortUsers).
         if (context.Ready.FirstOrDefault(member => member.Answer is { PortUsers: null }) is { } old)
             return Refuse(desired, $"the image of {old.Name} cannot serve both on one port. Upgrade the cluster first");
         if (desired.LeavesNoLogin && context.Observed.IsAuthEnabled is null)
@@ -199,6 +211,9 @@ public static class TlsRules
                 "spec.tls.client.users, and delete the KvUsers");
         }
 
+        // During the change, the members mount a temporary Secret (the bridge). It gets the old certificate, then the
+        // new CA, and then the new certificate. Each case names what to wait for, the next step, and that step's
+        // message.
         (ClusterAction? problem, IssuerStep next, string what) = state.Step switch
         {
             None => (UnlessRefused(context, desired, AwaitBridge(context, desired, TimeSpan.Zero)), Copying,
@@ -229,6 +244,8 @@ public static class TlsRules
     private static ClusterAction.Wait? AwaitCertificates(PlanContext context) =>
         context.Observed.AreCertificatesReady ? null : context.Wait("the certificates in spec.tls");
 
+    /// <summary>Waits until the rolling update has given all members the present TLS settings, and all are healthy.
+    /// Returns null once that is so.</summary>
     private static ClusterAction.Wait? AwaitRoll(PlanContext context)
     {
         if (context.Members.All(member => member is { IsUpdated: true, IsHealthy: true }))

@@ -39,12 +39,16 @@ public static class UpgradeRules
         if (stranded is null || AwaitingSnapshot(context) is not { } upgrade)
             return null;
 
+        // The snapshot's Job gets a little time after the request, because an image pull may fail for only a moment.
         bool hasTried = context.Now - RecordOf(context)?.At >= context.Desired.Times.FailingBeforeChange;
         if (hasTried && context.Observed.UpgradeSnapshot is { IsOurs: true, LacksImage: true })
             return Skip(upgrade, stranded);
         return AdvanceSnapshot(context, upgrade) is { IsPassive: false } step ? step : null;
     }
 
+    /// <summary>Takes the next step for the snapshot that must be verified before the members get a new version.
+    /// Returns null if no upgrade waits for a snapshot, or if the snapshot has not been requested and the rollout
+    /// window is still closed.</summary>
     public static ClusterAction? TakeSnapshot(PlanContext context)
     {
         if (AwaitingSnapshot(context) is not { } upgrade)
@@ -66,8 +70,13 @@ public static class UpgradeRules
         return isSnapshotPending ? upgrade : null;
     }
 
+    /// <summary>Returns the next step for the snapshot that must be verified before the members get a new version. The
+    /// KvSnapshot is created if it is missing, and is replaced if it has an outdated destination, belongs to another
+    /// upgrade, or failed some time ago. Once it is complete and verified (IsGood), the status records that the upgrade
+    /// may start. Until then the result is a wait, or the snapshot's problem.</summary>
     private static ClusterAction AdvanceSnapshot(PlanContext context, DesiredUpgrade upgrade)
     {
+        // The operator saves each request for a snapshot in the status before it creates the KvSnapshot.
         if (RecordOf(context) is not { } asked)
             return NewSnapshot(context, upgrade, attempt: 1);
 
@@ -115,6 +124,8 @@ public static class UpgradeRules
             ? known
             : null;
 
+    /// <summary>Requests the KvSnapshot that precedes an upgrade. Its name consists of the cluster's name and the
+    /// target version, and from the second attempt on also of the attempt's number.</summary>
     private static ClusterAction.TakeSnapshot NewSnapshot(PlanContext context, DesiredUpgrade upgrade, int attempt)
     {
         string name = $"{context.Desired.Name}-before-{upgrade.To}";
@@ -136,6 +147,11 @@ public static class UpgradeRules
         $"Upgrading to {upgrade.To} without a snapshot, because none can be taken, and {stranded.Name} cannot pull " +
         "its old image.");
 
+    /// <summary>Blocks the plan with the message that an upgrade is on hold, because the snapshot that must precede it
+    /// has failed or cannot run. If a member cannot pull its old image, and so needs the upgrade, the message also says
+    /// how to go on without the snapshot.</summary>
+    /// <param name="asked">The request for the snapshot, as saved in the status.</param>
+    /// <param name="found">The observed state of the KvSnapshot.</param>
     private static ClusterAction.Blocked Report(
         PlanContext context, UpgradeSnapshot asked, DesiredUpgrade upgrade, ObservedUpgradeSnapshot found)
     {

@@ -41,8 +41,9 @@ public static class VacancyRules
             $"{failed.Name} keeps its vote. Bring its node back, or add a node");
     }
 
-    /// <summary>Whether the failed member keeps its vote, because nothing shows yet that its replacement can run.
-    /// </summary>
+    /// <summary>Whether a failed member whose data may be intact must stay in the member list, because nothing shows
+    /// yet that its replacement can get a node and a volume (a place). No such proof is needed if the member's own node
+    /// takes new pods, because the removal then frees a place.</summary>
     internal static bool AwaitsPlace(PlanContext context, MemberContext member)
     {
         if (!MaybeIntact(context).Contains(member))
@@ -115,6 +116,9 @@ public static class VacancyRules
             return null;
         if (IsTaken(context))
             return JoiningRules.AbortJoin(joiner, "A member has returned to its node.");
+
+        // A volume with a capacity is bound, and may be tied to a node without room. If no pod has run on it by the
+        // deadline, the join starts over with a new volume.
         bool isLate = context.Now - joiner.Pod?.CreatedAt >= context.Desired.Times.LearnerDeadline;
         if (!joiner.HasVolume || joiner.HasNodeTimedOut || (isLate && volume.CapacityBytes != 0))
             return JoiningRules.AbortJoin(joiner, "No pod could use its volume.");

@@ -20,6 +20,7 @@ public static class VersionRules
         if (context.Desired.Version is not { } desired)
             return null;
 
+        // An image's tag is either a release number of kv-node, such as 10.2.0, or the etcd version that it reports.
         bool isRelease = Releases.IsRelease(desired);
         string? Reported(MemberContext member) => isRelease ? member.Answer?.Release : member.Answer?.Version;
         MemberContext? other = context.Ready.FirstOrDefault(member =>
@@ -67,6 +68,9 @@ public static class VersionRules
 
         if (reports.Select(each => each.Cluster).Distinct().Count() <= 1)
             return null;
+
+        // The members get time to agree after a restart. Once all have been ready for long, a disagreement is a
+        // problem.
         bool isLate = context.Ready.All(member => member.Pod is { ReadySince: { } since } &&
             context.Now - since >= context.Desired.Times.RollDeadline);
         string answers = string.Join(", ", reports.Select(each => $"{each.Member.Name} reports {each.Cluster}"));

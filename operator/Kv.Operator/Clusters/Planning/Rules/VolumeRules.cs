@@ -31,6 +31,8 @@ public static class VolumeRules
             return null;
 
         long desired = context.Desired.VolumeBytes;
+
+        // This claim still requests an earlier, larger size that its volume has not reached.
         MemberContext? overRequested = members.FirstOrDefault(member =>
             member.Volume is { CapacityBytes: not 0 } volume && volume.RequestedBytes > desired &&
             volume.CapacityBytes <= desired);
@@ -43,6 +45,7 @@ public static class VolumeRules
                 "spec.storage.size was lowered before the volume had expanded.");
         }
 
+        // Only one volume expands at a time.
         MemberContext? next = members.Any(member => IsGrowing(context, member.Volume!))
             ? null
             : members.FirstOrDefault(member => member.Volume!.RequestedBytes < desired);
@@ -133,6 +136,9 @@ public static class VolumeRules
             : null;
     }
 
+    /// <summary>Whether a claim was created for another storage class than the spec now names. The claim's annotation
+    /// says which class the spec named at that time. Without that annotation, the claim's actual class is compared,
+    /// unless the spec names no class either, because Kubernetes has then filled in its default class.</summary>
     internal static bool HasWrongClass(PlanContext context, ObservedVolume volume)
     {
         string? desired = context.Desired.StorageClass;
@@ -147,9 +153,14 @@ public static class VolumeRules
         member is { Volume: { AwaitsRestart: true } volume, Pod: { } pod } &&
         (volume.ResizePendingSince is null || pod.CreatedAt <= volume.ResizePendingSince);
 
+    /// <summary>Whether the kubelet still has time to expand the file system while it is mounted, so that the pod need
+    /// not be restarted yet.</summary>
     private static bool MayGrowOnline(PlanContext context, ObservedVolume volume) =>
         context.Now - volume.ResizePendingSince < context.Desired.Times.OnlineResizeTimeout;
 
+    /// <summary>Returns the text to append to the status message about a volume expansion in progress. It has the
+    /// volume's problem, if Kubernetes reports one, and announces the member's restart if a remount may be
+    /// needed.</summary>
     private static string GrowthSuffix(PlanContext context, MemberContext member)
     {
         string problem = $": {member.Volume!.ProblemText}".TrimEnd(':', ' ', '.');
