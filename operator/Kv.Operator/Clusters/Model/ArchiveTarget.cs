@@ -15,6 +15,8 @@ public sealed record ArchiveTarget
 
     public string? Timeline { get; init; }
 
+    /// <summary>Converts the point in time, revision or deleted key that a KvRestore names into the command's
+    /// terms.</summary>
     public static ArchiveTarget Of(ArchiveOrigin moment) => new()
     {
         Time = moment.Time,

@@ -27,6 +27,8 @@ public enum PodStart
 /// it observes the result. <see cref="RecordIntent"/> returns the record to save before the action runs.</summary>
 public abstract record ClusterAction(string Why)
 {
+    /// <summary>Returns the record (the operator's own state in the KvCluster's status) to save before the action runs,
+    /// so that the next pass can finish the action after a crash. By default the record stays as it is.</summary>
     public virtual ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) => record;
 
     /// <summary>Returns the record to save in the KvCluster's status after the action has succeeded. That write can be
@@ -78,12 +80,17 @@ public abstract record ClusterAction(string Why)
     /// <param name="Recovery">The sequence number of that recovery.</param>
     public sealed record BecomeStandby(int Recovery, string Why) : ClusterAction(Why)
     {
+        /// <summary>Returns the record (the operator's own state in the KvCluster's status) without the cluster's ID
+        /// and members. The old ID is kept in SetAside. The change is also entered as a recovery (a replacement of the
+        /// cluster's data) that has already ended, so that the old members' volumes can be filed under its
+        /// number.</summary>
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
             record.WithoutCluster() with
             {
                 SetAside = record.ClusterId,
                 LastRecovery = new PastRecovery("spec.standby.setAside", Recovery)
                 {
+                    // NewRevision is the revision at which the last restored cluster began, and is carried over.
                     NewRevision = record.LastRecovery?.NewRevision ?? 0,
                     StartedAt = now,
                     EndedAt = now,
@@ -98,12 +105,19 @@ public abstract record ClusterAction(string Why)
             record with { AdoptedAt = now };
     }
 
+    /// <summary>Begins to add a new member, by saving it in the KvCluster's status in the phase Joining. Later passes
+    /// create its volume and its pod.</summary>
+    /// <param name="Serial">The number at the end of the member's name.</param>
+    /// <param name="IsSeed">Whether this is the first member, which bootstraps the cluster.</param>
     public sealed record Join(string Member, int Serial, bool IsSeed, string Why) : ClusterAction(Why)
     {
         /// <summary>The hash of the pod template that the new member tries. If this is null, the member gets the newest
         /// template with which any member has already worked.</summary>
         internal string? RollsTo { get; init; }
 
+        /// <summary>Returns the record (the operator's own state in the KvCluster's status) with the new member in the
+        /// phase Joining, and with the member's number used up. A rolling update in progress is prepared for the change
+        /// of the membership, so that it does not report that change as unexpected.</summary>
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now)
         {
             ClusterRecord joined = record.ExpectingChange()
@@ -119,6 +133,8 @@ public abstract record ClusterAction(string Why)
     /// was lost.</summary>
     public sealed record RebuildStatus(string Member, int Serial, MemberPhase Phase, string Why) : ClusterAction(Why)
     {
+        /// <summary>Returns the record (the operator's own state in the KvCluster's status) with the missing member in
+        /// the given phase, and with the member's number used up, so that no new member gets the same name.</summary>
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
             record.ExpectingChange()
                 .With(new MemberRecord(Member, Serial) { Since = now, Phase = Phase, Reason = Why }) with
@@ -129,6 +145,8 @@ public abstract record ClusterAction(string Why)
 
     public sealed record EnterPhase(string Member, MemberPhase Phase, string Why) : ClusterAction(Why)
     {
+        /// <summary>Whether the member enters the phase Ready because its join is complete. This only affects the event
+        /// that is published.</summary>
         internal bool IsEndOfJoining { get; init; }
 
         public ReplacementCause? Cause { get; init; }
@@ -136,6 +154,7 @@ public abstract record ClusterAction(string Why)
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) => record.Enter(this, now);
     }
 
+    /// <summary>Drops a member from the KvCluster's status.</summary>
     public sealed record Forget(string Member, string Why) : ClusterAction(Why)
     {
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) => record.Without(Member);
@@ -157,6 +176,11 @@ public abstract record ClusterAction(string Why)
         /// members with this member, and is null in all other steps.</summary>
         internal MemberRecord? Successor { get; init; }
 
+        /// <summary>Returns the record (the operator's own state in the KvCluster's status) in which the recovery in
+        /// progress, which replaces the cluster's data, has entered the given step. Some steps change more. Forcing
+        /// puts the surviving member that supplies the data in the phase Ready. Seeding clears the cluster ID if a new
+        /// cluster must form. And the step that names a Successor replaces the cluster's ID and all members with those
+        /// of the restored cluster.</summary>
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now)
         {
             RecoveryRecord recovery = record.Recovery!;
@@ -185,12 +209,18 @@ public abstract record ClusterAction(string Why)
 
     public sealed record EndRecovery(string Why) : ClusterAction(Why)
     {
+        /// <summary>Returns the record (the operator's own state in the KvCluster's status) in which the recovery in
+        /// progress, which was to replace the cluster's data, has become the last finished recovery. The entry says
+        /// whether the data was replaced, which is so only if the recovery had reached its final step.</summary>
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now)
         {
             if (record.Recovery is not { } recovery)
                 return record;
 
             bool isRestored = recovery.Step == RecoveryStep.Ending;
+
+            // NewRevision is the revision at which the restored cluster begins, or 0 if the recovery sets none. If the
+            // recovery was aborted or has set none, the higher of its value and the previous recovery's is kept.
             long newRevision = isRestored && recovery.NewRevision > 0
                 ? recovery.NewRevision
                 : Math.Max(recovery.NewRevision, record.LastRecovery?.NewRevision ?? 0);
@@ -353,6 +383,9 @@ public abstract record ClusterAction(string Why)
         /// with which it last worked. It is null for any other deletion.</summary>
         internal FailedRollout? Failure { get; init; }
 
+        /// <summary>Returns the record (the operator's own state in the KvCluster's status) that decides which settings
+        /// the member's next pod gets. It notes either that the new settings have failed, so that the member returns to
+        /// its old ones, or which settings the member is to try. For any other deletion it stays as it is.</summary>
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now)
         {
             if (Failure is not null)
@@ -380,6 +413,8 @@ public abstract record ClusterAction(string Why)
         /// notice an unexpected change of the membership.</summary>
         public string MembersNow { get; init; } = "";
 
+        /// <summary>For a restart in a rolling update, notes in the KvCluster's status which pod template the member
+        /// gets, and the member list before the restart. Any other restart changes nothing there.</summary>
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now)
         {
             bool isPartOfRollout = RollsTo.Length > 0;

@@ -88,8 +88,9 @@ public sealed record ClusterRecord
     public ClusterRecord Change(string name, Func<MemberRecord, MemberRecord> change) =>
         Find(name) is { } member ? With(change(member)) : this;
 
-    /// <summary>Changes a member's phase. If a member that was being moved to another node returns to Ready, the move
-    /// has been cancelled, and the time is saved in <see cref="MoveFailedAt"/>.</summary>
+    /// <summary>Returns a copy of this record in which a member has entered another phase of its lifecycle, with the
+    /// time, the cause and the reason. If a member that was being moved to another node returns to the phase Ready, the
+    /// move has been cancelled. That time is saved in <see cref="MoveFailedAt"/>, and delays the next move.</summary>
     public ClusterRecord Enter(ClusterAction.EnterPhase enter, DateTimeOffset now)
     {
         bool isCancelled = enter.Phase == MemberPhase.Ready && Find(enter.Member)?.Cause == ReplacementCause.Placement;

@@ -59,12 +59,13 @@ public sealed record ObservedCluster
     /// <summary>The KvRestores that a user has confirmed, and that have not ended or been withdrawn.</summary>
     public IReadOnlyList<ObservedRestore> Restores { get; init; } = [];
 
-    /// <summary>The status of the restored cluster's first member (<see cref="RecoveryRecord.Successor"/>) during a
-    /// recovery. It is null unless that member serves as the only member of its cluster.</summary>
+    /// <summary>The status of the restored cluster's first member (<see cref="RecoveryRecord.Successor"/>) while a
+    /// KvRestore replaces the cluster's data. It is null unless that member serves as the only member of its
+    /// cluster.</summary>
     public ObservedMemberStatus? Successor { get; init; }
 
-    /// <summary>The error with which the restored cluster's first member denies the operator access during a recovery;
-    /// null if that member has not denied access.</summary>
+    /// <summary>The error with which the restored cluster's first member denies the operator access while a KvRestore
+    /// replaces the cluster's data; null if that member has not denied access.</summary>
     public string? SuccessorDenial { get; init; }
 
     /// <summary>Whether this pass will write a larger default storage quota to the status. The quota is part of the pod
@@ -84,7 +85,8 @@ public sealed record ObservedCluster
     /// adoption); null if no adoption is in progress.</summary>
     public ObservedSource? Source { get; init; }
 
-    /// <summary>The pre-upgrade KvSnapshot named in the record; null if it does not exist.</summary>
+    /// <summary>The KvSnapshot that must be verified before an upgrade starts, as named in the KvCluster's status; null
+    /// if it does not exist.</summary>
     public ObservedUpgradeSnapshot? UpgradeSnapshot { get; init; }
 
     /// <summary>The KvSnapshot that is taken before hibernation stops the members; null if it does not exist.</summary>

@@ -20,8 +20,9 @@ public sealed record ObservedRestore(RecoveryRecord Recovery, ulong ClusterId)
     /// warns that this revision may be lower than one that clients have already seen.</summary>
     public bool MayGoBack { get; init; }
 
-    /// <summary>When the KvRestore's plan, which the user must confirm, expires. This is null until the restore has a
-    /// plan, and once the promotion of a standby can no longer be called off.</summary>
+    /// <summary>When the KvRestore's plan, which states what would be kept and lost and which the user must confirm,
+    /// expires. This is null until the restore has a plan. It is also null once a restore that makes a standby cluster
+    /// take over from another site can no longer be called off.</summary>
     public DateTimeOffset? ExpiresAt { get; init; }
 }
 

@@ -48,6 +48,8 @@ public sealed record ObservedVolume(string Member, string Uid, string Version)
     /// with the new cluster's ID. At all other times it is 0.</summary>
     public ulong CopyOf { get; init; }
 
+    /// <summary>Whether this volume was copied from another cluster, and has been chosen as the volume from which a new
+    /// cluster's first member starts.</summary>
     public bool IsChosenCopy => IsOurs && !IsRetained && CopyOf != 0;
 
     /// <summary>If a new cluster starts from this volume, which was copied from another cluster, the highest revision
@@ -89,6 +91,8 @@ public sealed record ObservedVolume(string Member, string Uid, string Version)
     /// recorded.</summary>
     public string? RequestedClass { get; init; }
 
+    /// <summary>Whether the volume is known to hold data that the cluster with this ID must not use, because the data
+    /// was copied from elsewhere, or because the claim is annotated with another cluster's ID.</summary>
     public bool HoldsOtherThan(ulong clusterId) =>
         Origin == VolumeOrigin.Copy || (MarkedFor != 0 && MarkedFor != clusterId);
 }

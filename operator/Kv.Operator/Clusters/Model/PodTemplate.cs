@@ -7,7 +7,8 @@ namespace Kv.Operator.Clusters.Model;
 public sealed record PodTemplate(string Hash, string Settings)
 {
     /// <summary>The template hash that a pod would get if it were built from these settings now. It can differ from
-    /// <see cref="Hash"/>, because every new pod follows the present state of TLS.</summary>
+    /// <see cref="Hash"/>, because every new pod gets the cluster's present TLS configuration, even with old
+    /// settings.</summary>
     public string BuildsAs { get; init; } = Hash;
 
     /// <summary>The comma-separated fields of the spec in which the desired settings differ from this template; empty

@@ -81,10 +81,10 @@ public sealed record RecoveryRecord(string Request, int Number)
     /// numbers belong to the old cluster.</summary>
     public int FirstSerial { get; init; }
 
-    /// <summary>Returns the name of the restored cluster's first member, during the steps in which the recovery starts
-    /// that member and puts it in the place of the old members. Until that member works, the cluster's status still
-    /// lists the old members instead. Returns null in other steps, if a surviving member supplies the data, or if no
-    /// volume has the data yet.</summary>
+    /// <summary>Returns the name of the restored cluster's first member, during the steps in which the recovery (the
+    /// replacement of a cluster's data) starts that member and puts it in the place of the old members. Until that
+    /// member works, the cluster's status still lists the old members instead. Returns null in other steps, if a
+    /// surviving member supplies the data, or if no volume has the data yet.</summary>
     public string? Successor()
     {
         bool startsNewMember = Source != RecoverySource.Survivor && Member.Length > 0;

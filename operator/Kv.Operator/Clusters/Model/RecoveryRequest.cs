@@ -34,8 +34,11 @@ public sealed record RecoveryRequest(string Text)
 
     private string? Malformation { get; init; }
 
-    /// <summary>Parses the value of a KvCluster's recover annotation. Returns null if the annotation is missing or
-    /// empty.</summary>
+    /// <summary>Parses the value of a KvCluster's recover annotation, with which a user requests a restore. The value
+    /// is a comma-separated list of key=value parts that names exactly one source of data: a surviving member, a
+    /// snapshot, or a moment in the archive (the continuous backup of the log). Returns null if the annotation is
+    /// missing or empty. A malformed value still gives a request, whose error <see cref="ProblemFor"/>
+    /// reports.</summary>
     public static RecoveryRequest? Read(string? annotation)
     {
         string text = (annotation ?? "").Trim();
@@ -72,6 +75,8 @@ public sealed record RecoveryRequest(string Text)
                     confirmation = value;
                     break;
                 case "attempt":
+
+                    // This part only makes the text differ from an earlier request, so that it is carried out again.
                     break;
                 default:
                     return request with { Malformation = $"has an invalid part, '{part}'" };
@@ -89,7 +94,10 @@ public sealed record RecoveryRequest(string Text)
         return request with { Malformation = "mixes parts of different requests" };
     }
 
-    /// <summary>Why the request is malformed, or is not meant for this cluster; null if it is valid.</summary>
+    /// <summary>Returns why the recover annotation, with which a user requests a restore, is malformed or is not
+    /// confirmed for this cluster. Returns null if it is valid. A restore from the archive (the continuous backup of
+    /// the log) is confirmed with the etcd cluster ID, and is a dry run without one. Any other restore is confirmed
+    /// with the KvCluster's UID.</summary>
     /// <param name="clusterId">The cluster's ID in hexadecimal; null while the cluster has no ID.</param>
     public string? ProblemFor(string clusterUid, string? clusterId)
     {

@@ -41,6 +41,7 @@ public static class RevisionFloor
     /// by, would begin at a lower revision.</summary>
     public static long Above(long highest, DateTimeOffset now)
     {
+        // Bump is the usual safety gap, and BumpMin is the smallest gap that is still safe.
         long byClock = At(now);
         bool isFarAheadOfClock = highest > byClock + Bump;
         if (isFarAheadOfClock)

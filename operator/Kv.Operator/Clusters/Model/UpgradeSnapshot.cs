@@ -1,6 +1,7 @@
 namespace Kv.Operator.Clusters.Model;
 
-/// <summary>The progress of the pre-upgrade snapshot.</summary>
+/// <summary>The progress of the backup snapshot that the operator takes before it gives the members a new
+/// version.</summary>
 public enum UpgradeSnapshotStep
 {
     /// <summary>The snapshot was requested; no member has been upgraded yet.</summary>

@@ -55,7 +55,9 @@ public static partial class VersionSteps
         return trimmed.Length == 0 ? "image" : trimmed;
     }
 
-    /// <summary>Why a version change is refused; null if it is allowed.</summary>
+    /// <summary>Returns why the members must not change to the version of the given image, as a message for the user,
+    /// or null if they may. The operator must know the version. The change may span one minor version at most, and must
+    /// not go below the storage version of the data.</summary>
     /// <param name="from">The lowest etcd version among the members; null if unknown.</param>
     /// <param name="image">The target image.</param>
     /// <param name="data">The etcd storage version of the members' databases; null if no member has reported
@@ -94,6 +96,8 @@ public static partial class VersionSteps
     internal static bool IsOf(Version version, Version minor) =>
         version.Major == minor.Major && version.Minor == minor.Minor;
 
+    /// <summary>Returns the tag of an image reference. Without a tag, the result is the digest without its algorithm,
+    /// or "latest" if there is no digest either.</summary>
     private static string TagOrDigestOf(string image)
     {
         string[] parts = image.Split('@');
