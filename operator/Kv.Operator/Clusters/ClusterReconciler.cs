@@ -55,12 +55,18 @@ public sealed class ClusterReconciler(
     /// this property is null, every cluster gets a finalizer.</summary>
     public DeletionWatch? Deletions { get; init; }
 
+    /// <summary>Moves one KvCluster a step towards its spec. A first pass plans from the operator's caches. If it
+    /// chooses an action that changes something, a second pass reads from the API server, plans again and acts, because
+    /// the caches may be stale.</summary>
     /// <returns>The delay before the next reconcile; null if the cluster needs no further reconcile.</returns>
     /// <exception cref="KubernetesException">The API server rejected a request; retry later.</exception>
     /// <exception cref="MemberCallException">The cluster rejected a call; retry later.</exception>
     public async Task<TimeSpan?> ReconcileAsync(string @namespace, string name, CancellationToken cancellationToken)
     {
         string key = KeyOf(@namespace, name);
+
+        // Other controllers read the state from which the last pass planned (View). It is cleared first, so that they
+        // do not act on an old state if this reconcile fails.
         _states.GetValueOrDefault(key)?.View = null;
         V1KvCluster? cluster = await cached.FindAsync(@namespace, name, cancellationToken);
         if (cluster is null)
@@ -136,6 +142,10 @@ public sealed class ClusterReconciler(
         return await _runner.RunAsync(pass, state, token);
     }
 
+    /// <summary>Chooses the action of a reconcile pass from what the pass has prepared and observed, without making any
+    /// request. The result also has the record (the operator's own state in the KvCluster's status) that must be saved
+    /// before the action runs. The planner's input is kept in the cluster's in-memory state, where later steps and
+    /// other controllers read it.</summary>
     private static PlannedPass Plan(Preparation preparation, Observation observation, ReconcileState state)
     {
         state.View = new PlanContext(preparation.Desired, observation.Observed);
@@ -147,6 +157,8 @@ public sealed class ClusterReconciler(
             IsLockedOut = observation.IsLockedOut,
         };
         Step step = StepChooser.Choose(preparation.Desired, observation.Observed, problems);
+
+        // If the operator is taking over a running etcd cluster and that has stalled, the status explains why.
         step = step with { AdoptionDelay = state.Adoption.Observe(state.View, step) };
 
         ClusterRecord intent = step.Action.RecordIntent(observation.Observed.Record, observation.Observed.Now);
@@ -161,6 +173,10 @@ public sealed class ClusterReconciler(
     private static bool NeedsLivePass(ClusterAction action, IClusterObjects readFrom) =>
         !action.IsPassive && readFrom is not LiveObjects;
 
+    /// <summary>Returns how long to wait before the next reconcile, or null if the cluster is deleted and needs none. A
+    /// healthy or blocked cluster is polled slowly, a wait is checked at growing intervals, and a change is followed up
+    /// almost at once.</summary>
+    /// <param name="key">The namespace and name under which the cluster's in-memory state is kept.</param>
     private TimeSpan? DelayAfter(ClusterAction action, string key) => action switch
     {
         ClusterAction.Nothing => defaults.Pace.BetweenPolls(Heartbeat),

@@ -18,6 +18,11 @@ internal sealed class ActionRunner(
 {
     private readonly ClusterExecutor _executor = new(client, calls);
 
+    /// <summary>Carries out the action that a reconcile pass has planned, unless the action only waits or reports. If
+    /// the API server refuses the action, the refusal is remembered for later passes and reported in the status. A
+    /// refused volume expansion or rolling restart is only remembered, so that other work can go on. The failure of a
+    /// call to a member is thrown to the caller.</summary>
+    /// <param name="state">What the operator remembers about the cluster between passes.</param>
     /// <returns>The planned action, or the problem that is reported in its place because it was refused.</returns>
     public async Task<ClusterAction> RunAsync(PlannedPass pass, ReconcileState state, CancellationToken token)
     {
@@ -31,6 +36,7 @@ internal sealed class ActionRunner(
         }
         catch (MemberCallException exception)
         {
+            // If the adoption of a running etcd cluster stalls, the status quotes this error as the cause.
             state.Adoption.Refusal = exception.Message;
             throw;
         }
@@ -62,6 +68,8 @@ internal sealed class ActionRunner(
         }
     }
 
+    /// <summary>Makes the requests of the planned action, notes the action in the trace, and then saves the KvCluster's
+    /// status if the action's success has to be recorded there.</summary>
     private async Task ExecuteAsync(PlannedPass pass, ReconcileState state, CancellationToken token)
     {
         ClusterAction action = pass.Step.Action;
@@ -76,9 +84,9 @@ internal sealed class ActionRunner(
             await recorder.SaveAsync(pass with { Record = result }, token);
     }
 
-    /// <summary>Returns the record to save after the API server has refused an action. The record changes only if the
-    /// action was to create a member's pod, and the member has another pod template that its next pod can try.
-    /// </summary>
+    /// <summary>Returns the record (the operator's own state in the KvCluster's status) to save after the API server
+    /// has refused an action. The record changes only if the action was to create a member's pod, and the member has
+    /// other pod settings, older or newer, that its next pod can try.</summary>
     private async Task<ClusterRecord> RecordRefusedPodAsync(
         PlannedPass pass, PlanContext context, KubernetesException refusal, CancellationToken token)
     {

@@ -26,6 +26,11 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
     private readonly LogClaims _logs = new(client);
     private readonly PodPlacer _placer = new(client);
 
+    /// <summary>Carries out one planned action, by making its requests to the API server or to the cluster's members.
+    /// An action that only changes the KvCluster's status needs no request here, because the status was saved
+    /// before.</summary>
+    /// <param name="layout">The cluster's names, addresses and effective settings.</param>
+    /// <param name="state">What the operator remembers about the cluster between passes.</param>
     /// <exception cref="KubernetesException">The API server rejected the action; the next reconcile plans again.
     /// </exception>
     /// <exception cref="MemberCallException">The cluster rejected the action; the next reconcile plans again.
@@ -56,12 +61,16 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
                 use.Member, use.Uid, claim => ClaimChanges.Use(layout, claim, use.ClusterId)),
             ClusterAction.TakeCopy take => ChangeAsync(
                 take.Member, take.Uid, claim => ClaimChanges.TakeCopy(layout, claim, take)),
+
+            // NextFor selects the settings of the member's next pod, which may be earlier settings than the spec's.
             ClusterAction.InspectVolume inspect =>
                 InspectAsync(NextFor(inspect.Member, layout, state), observation, inspect, cancellationToken),
             ClusterAction.AdoptPod adopt => AdoptAsync(layout, adopt, cancellationToken),
             ClusterAction.DropRequest drop => DropRequestAsync(layout, drop, state, cancellationToken),
             ClusterAction.DeleteVolume delete => DeleteVolumeAsync(layout, delete, cancellationToken),
             ClusterAction.TakeLastSnapshot take => CreateAsync(UpgradeSnapshots.Build(layout, take), cancellationToken),
+
+            // The bridge is the temporary Secret that the members mount during a change of the certificate issuer.
             ClusterAction.SwitchTls { DropsBridge: true } last =>
                 client.DeleteAsync<V1Secret>(layout.BridgeSecretOf(last.Port), layout.Namespace, cancellationToken),
             ClusterAction.CreatePod create =>
@@ -107,6 +116,10 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
     private static ClusterLayout NextFor(string member, ClusterLayout layout, ReconcileState state) =>
         layout.WithTemplate(state.View!.Rollout.NextFor(member)?.Settings) ?? layout;
 
+    /// <summary>Carries out an action that is a call to the cluster's etcd API, such as a change of the membership, a
+    /// compaction or the disarming of an alarm. A leadership transfer goes to the leader, and a defragmentation to the
+    /// member concerned. The other calls go to a member that has answered in this pass. Any other action does nothing
+    /// here.</summary>
     private Task AskClusterAsync(
         ClusterLayout layout,
         Observation observation,
@@ -137,6 +150,8 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         };
     }
 
+    /// <summary>Compacts the key history through the given member. A failure is remembered before it is thrown, so that
+    /// the planner can report it and pause before the next attempt.</summary>
     private async Task CompactAsync(
         MemberEndpoint member, Observation observation, ReconcileState state, CancellationToken cancellationToken)
     {
@@ -152,6 +167,8 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         }
     }
 
+    /// <summary>Asks the leader to hand the leadership to another member. Failures in a row are counted before they are
+    /// thrown, so that the planner can go on without a transfer after several attempts.</summary>
     private async Task MoveLeaderAsync(
         Observation observation,
         ReconcileState state,
@@ -173,6 +190,9 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
     private static MemberEndpoint EndpointOf(Observation observation, string member) =>
         observation.EndpointOf(member) ?? throw new MemberCallException($"The member {member} has no address.");
 
+    /// <summary>Creates a new member's claims: first the separate claim for its write-ahead log, if the spec asks for
+    /// one, and then its data claim. With that order, a data claim without its log claim always means that the log was
+    /// lost.</summary>
     private async Task CreateVolumeAsync(
         ClusterLayout layout,
         Observation observation,
@@ -183,6 +203,8 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         await CreateAsync(NewVolume(layout, observation.Observed, create.Member), cancellationToken);
     }
 
+    /// <summary>Deletes a member's data claim, unless it has changed since it was observed, and then the separate claim
+    /// for the member's write-ahead log, if there is one.</summary>
     private async Task DeleteVolumeAsync(
         ClusterLayout layout, ClusterAction.DeleteVolume delete, CancellationToken cancellationToken)
     {
@@ -192,12 +214,17 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         await _logs.DeleteAsync(layout, delete.Member, cancellationToken);
     }
 
+    /// <summary>Builds a member's pod and creates it. The pod is adjusted to the nodes that it may use, gets an init
+    /// container if its data must be restored or converted first, and gets the default memory limit if that
+    /// applies.</summary>
     private async Task CreatePodAsync(
         ClusterLayout layout,
         Observation observation,
         ClusterAction.CreatePod create,
         CancellationToken cancellationToken)
     {
+        // The client Service may select the pod from the start only if the member has finished joining, and is not
+        // being forced to form a cluster by itself after a loss of quorum.
         bool isReady = observation.Observed.Record.Find(create.Member) is { Phase: MemberPhase.Ready };
         bool isServing = isReady && create.Start != PodStart.Survive;
         V1Pod pod = MemberPod.Build(layout, create.Member, create.Start, create.InitialCluster, isServing);
@@ -232,27 +259,37 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
             observed.Volumes.FirstOrDefault(volume => volume.Member == create.Member && volume.IsChosenCopy);
         switch (create.Start)
         {
+            // Detaching gives the data of another or an earlier cluster a new cluster ID, with this member as the only
+            // member.
             case PodStart.FormCluster when copy is not null:
                 VolumePreparation.Detach(pod, layout, create.Member, copy.Uid, copy.FloorAt(observed.Now));
                 break;
             case PodStart.FormCluster when observation.Snapshot is { } source:
                 VolumePreparation.Restore(pod, layout, create.Member, source);
                 break;
+
+            // The data of a surviving member is backed up on its volume before --force-new-cluster changes it.
             case PodStart.Survive:
                 VolumePreparation.Keep(pod, recovery!);
                 break;
             case PodStart.Succeed when recovery!.Source == RecoverySource.OldVolumes:
                 VolumePreparation.Detach(pod, layout, create.Member, recovery.RestoreUid, recovery.NewRevision);
                 break;
+
+            // A standby has replayed the log of a cluster at another site onto this volume.
             case PodStart.Succeed when recovery!.Source == RecoverySource.Standby:
                 VolumePreparation.Promote(pod, layout, recovery);
                 break;
+
+            // A Job has already restored the data. Only the write-ahead log may have to move to its own volume.
             case PodStart.Succeed:
                 VolumePreparation.PlaceLog(pod);
                 break;
         }
     }
 
+    /// <summary>Creates the temporary pod that mounts a member's claim and reports what data it holds. The pod is
+    /// placed and sized like the member's own pod, so it also shows whether that member could be scheduled.</summary>
     private async Task InspectAsync(
         ClusterLayout layout,
         Observation observation,
@@ -265,6 +302,8 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
             await _memory.AddAsync(pod, layout, observation.Observed.Volumes, cancellationToken), cancellationToken);
     }
 
+    /// <summary>Makes this KvCluster the owner of a member's pod that a backup tool has restored. Nothing is written if
+    /// the pod is no longer the one that was observed.</summary>
     private Task<V1Pod?> AdoptAsync(
         ClusterLayout layout, ClusterAction.AdoptPod adopt, CancellationToken cancellationToken) =>
         client.ModifyAsync<V1Pod>(
@@ -302,6 +341,8 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
             restart.Member, layout.Namespace, ExactDeletion.Of(restart.Uid, restart.Version), cancellationToken);
     }
 
+    /// <summary>Builds a pod like the member's next pod, but under another name, for a dry run that shows whether the
+    /// API server would accept it. The name must differ, because the member's present pod may still exist.</summary>
     private Task<V1Pod> BuildTrialAsync(
         ClusterLayout layout, Observation observation, string member, CancellationToken cancellationToken)
     {
@@ -312,6 +353,8 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         return _memory.AddAsync(trial, layout, observation.Observed.Volumes, cancellationToken);
     }
 
+    /// <summary>Puts the label that the client Service selects on a member's pod, so that clients reach the member.
+    /// Nothing is written if the pod has the label already, or is no longer the one that was observed.</summary>
     private Task<V1Pod?> OpenAsync(
         ClusterLayout layout, ClusterAction.OpenToClients open, CancellationToken cancellationToken) =>
         client.ModifyAsync<V1Pod>(
@@ -326,6 +369,8 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
             },
             cancellationToken);
 
+    /// <summary>Applies a change to a member's data claim, but only if the claim still has the observed UID, so that a
+    /// new claim of the same name is never changed by mistake.</summary>
     private Task<V1PersistentVolumeClaim?> ChangeVolumeAsync(
         ClusterLayout layout,
         string member,
@@ -343,6 +388,9 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
             },
             cancellationToken);
 
+    /// <summary>Removes an annotation with a user's request, such as a restore or a leadership transfer, from the
+    /// KvCluster once the request is handled. The annotation stays if the user has changed its value meanwhile, or if
+    /// the KvCluster was replaced by another of the same name.</summary>
     private Task<V1KvCluster?> DropRequestAsync(
         ClusterLayout layout, ClusterAction.DropRequest drop, ReconcileState state, CancellationToken cancellationToken)
     {
@@ -370,6 +418,8 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         claim.SetAnnotation(Names.HasLogVolume, layout.Spec.Storage.Log is null ? null : "true");
         if (DefaultMemory.AppliesTo(layout, observed))
             claim.SetAnnotation(Names.DefaultMemory, "true");
+
+        // A claim whose volume has not reached the requested size does not count, because that size may be impossible.
         long largestBytes = observed.Volumes
             .Where(volume => volume is { IsOurs: true, IsRetained: false } &&
                 volume.CapacityBytes >= volume.RequestedBytes)
@@ -379,6 +429,8 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         return claim;
     }
 
+    /// <summary>Adds the operator's finalizer to the KvCluster, or removes it. Nothing is written if the finalizer is
+    /// already as wanted, or if the KvCluster was replaced by another of the same name.</summary>
     private async Task SetFinalizerAsync(ClusterLayout layout, bool isWanted, CancellationToken cancellationToken) =>
         await client.ModifyAsync<V1KvCluster>(
             layout.Name,

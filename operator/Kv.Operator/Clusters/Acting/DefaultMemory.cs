@@ -42,6 +42,7 @@ internal sealed class DefaultMemory(IKubernetesClient client)
         if (HasMemory(pod) || !volumes.Any(volume => volume.Member == member && volume.HasDefaultMemory))
             return pod;
 
+        // The first dry run is of the pod as it is. The API server's answer includes any defaults of a LimitRange.
         (V1Pod? plain, bool isPlainOverQuota) = await DryRunAsync(pod, cancellationToken);
         bool hasNamespaceDefault = plain is not null && HasMemory(plain);
         if (isPlainOverQuota || hasNamespaceDefault)
@@ -58,10 +59,13 @@ internal sealed class DefaultMemory(IKubernetesClient client)
         return plain is null && isLimitedOverQuota ? limited : pod;
     }
 
+    /// <summary>Whether the pod's kv-node container has a memory request or a memory limit.</summary>
     private static bool HasMemory(V1Pod pod) =>
         pod.Spec.Containers.FirstOrDefault(container => container.Name == MemberPod.Container)?.Resources is { } given
         && (given.Limits?.ContainsKey(Memory) == true || given.Requests?.ContainsKey(Memory) == true);
 
+    /// <summary>Returns a copy of the pod in which the operator's own containers and init containers have the default
+    /// memory request and the given memory limit. A user's sidecars stay as they are.</summary>
     private static V1Pod WithMemory(V1Pod pod, long limitMebibytes)
     {
         V1Pod copy = KubernetesJson.Clone(pod);
@@ -76,6 +80,9 @@ internal sealed class DefaultMemory(IKubernetesClient client)
         return copy;
     }
 
+    /// <summary>Asks the API server in a dry run whether it would create the pod.</summary>
+    /// <returns>The pod as the API server would store it, with the namespace's defaults, or null if it is refused.
+    /// IsOverQuota says whether a ResourceQuota was the reason for the refusal.</returns>
     private async Task<(V1Pod? Admitted, bool IsOverQuota)> DryRunAsync(V1Pod pod, CancellationToken cancellationToken)
     {
         try

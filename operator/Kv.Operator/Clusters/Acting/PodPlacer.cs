@@ -20,6 +20,11 @@ internal sealed class PodPlacer(IKubernetesClient client)
     private static readonly string[] ProvisionerDefinitions =
         ["nodepools.karpenter.sh", "allowlistedworkloads.auto.gke.io", "allowlistedv2workloads.auto.gke.io"];
 
+    /// <summary>Adjusts the scheduling rules of a pod before it is created. The rules that spread the members are first
+    /// fitted to the pod's volumes and to the members that are leaving. Then the pod is kept out of the nodes and zones
+    /// that the planner wants it to avoid. Where an autoscaler would not accept node names, an anti-affinity against
+    /// the members on those nodes is used instead.</summary>
+    /// <param name="avoided">The nodes and zones in which the pod must not run; null if there are none.</param>
     public async Task PlaceAsync(
         V1Pod pod,
         ClusterLayout layout,
@@ -78,6 +83,9 @@ internal sealed class PodPlacer(IKubernetesClient client)
         }
     }
 
+    /// <summary>Loosens a pod's required spread over nodes or zones where that rule would keep the pod from being
+    /// scheduled for no gain. A joining member may share a place with members that are leaving. Any other member may
+    /// run wherever its volumes are tied to. Does nothing if the spec requires no spread.</summary>
     private async Task FitAsync(
         V1Pod pod, ClusterLayout layout, Observation observation, CancellationToken cancellationToken)
     {
@@ -121,6 +129,8 @@ internal sealed class PodPlacer(IKubernetesClient client)
         ];
     }
 
+    /// <summary>Reads a PersistentVolume. Returns null if it does not exist, or if the operator may not read
+    /// it.</summary>
     private async Task<V1PersistentVolume?> FindAsync(string name, CancellationToken cancellationToken)
     {
         try

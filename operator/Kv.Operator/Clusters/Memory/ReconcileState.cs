@@ -111,7 +111,9 @@ public sealed class ReconcileState
         return _pause;
     }
 
-    /// <summary>Whether the API server has refused the last attempt at this action.</summary>
+    /// <summary>Whether the API server has refused the last attempt at this action. The pass then retries the action
+    /// before it saves the status, so that the status does not alternate between "in progress" and "blocked". The
+    /// result is always false for the kinds of action that are not listed here.</summary>
     public bool WasRefused(ClusterAction action) => action switch
     {
         ClusterAction.GrowVolume grow => RefusedResize?.Bytes == grow.Bytes,
@@ -121,6 +123,9 @@ public sealed class ReconcileState
         _ => false,
     };
 
+    /// <summary>Forgets the API server's earlier refusals after an action has succeeded. A refused volume expansion or
+    /// rolling restart is forgotten only if the action was of the same kind, because other actions run while those two
+    /// wait for their retry.</summary>
     public void ForgetRefusal(ClusterAction succeeded)
     {
         Refused = null;
@@ -148,6 +153,7 @@ public sealed class ReconcileState
             return 0;
         }
 
+        // An observation that follows the previous one too closely is not counted, because it shows nothing new.
         bool isKnown = _caughtUp.TryGetValue(id, out (int Count, long At) before);
         if (isKnown && clock.GetElapsedTime(before.At, now) < ObservationInterval)
             return before.Count;
