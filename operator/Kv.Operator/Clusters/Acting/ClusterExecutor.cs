@@ -139,8 +139,8 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
                 calls.UpdateAsync(PreferredEndpoint(), update.Id, layout.PeerUrlOf(update.Member), cancellationToken),
             ClusterAction.MoveLeader move => MoveLeaderAsync(observation, state, move, cancellationToken),
             ClusterAction.Compact => CompactAsync(PreferredEndpoint(), observation, state, cancellationToken),
-            ClusterAction.Defragment shorten =>
-                calls.DefragmentAsync(EndpointOf(observation, shorten.Member), cancellationToken),
+            ClusterAction.Defragment defragment =>
+                calls.DefragmentAsync(EndpointOf(observation, defragment.Member), cancellationToken),
             ClusterAction.LiftSeal lift =>
                 calls.SealAsync(PreferredEndpoint(), lift.Id, isSealed: false, cancellationToken),
             ClusterAction.Disarm disarm =>
@@ -362,10 +362,10 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
             layout.Namespace,
             pod =>
             {
-                bool isToOpen = pod.Uid() == open.Uid && pod.GetLabel(Names.Serving) != "true";
-                if (isToOpen)
+                bool needsLabel = pod.Uid() == open.Uid && pod.GetLabel(Names.Serving) != "true";
+                if (needsLabel)
                     pod.SetLabel(Names.Serving, "true");
-                return isToOpen;
+                return needsLabel;
             },
             cancellationToken);
 

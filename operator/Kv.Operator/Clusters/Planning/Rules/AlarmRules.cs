@@ -7,7 +7,7 @@ namespace Kv.Operator.Clusters.Planning.Rules;
 public static class AlarmRules
 {
     /// <summary>A database below this fraction of its quota counts as having free space again.</summary>
-    private const double RoomFrom = 0.9;
+    private const double RoomFraction = 0.9;
 
     /// <summary>The member ID that a CORRUPT alarm carries if the members' data differs, but no majority shows which
     /// member is wrong.</summary>
@@ -70,15 +70,15 @@ public static class AlarmRules
             return new ClusterAction.Disarm(alarm.MemberId, alarm.Kind, "All databases are below the quota again.");
         }
 
-        DateTimeOffset? compacted = context.Observed.Record.CompactedAt;
-        if (compacted is null || context.Now - compacted >= context.Desired.Times.BetweenSpaceRecoveries)
+        DateTimeOffset? compactedAt = context.Observed.Record.CompactedAt;
+        if (compactedAt is null || context.Now - compactedAt >= context.Desired.Times.BetweenSpaceRecoveries)
             return Compact(context);
 
         // Choose the next member that has not been defragmented since the last compaction. Members without free space
         // go first: a large database takes several calls, and members that already have room must not use up the time
         // until the next compaction.
         MemberContext? next = context.Voters
-            .Where(member => member.IsHealthy && !(member.Record.DefragmentedAt >= compacted))
+            .Where(member => member.IsHealthy && !(member.Record.DefragmentedAt >= compactedAt))
             .Where(member => IsWorthDefragmenting(context, member))
             .OrderBy(member => HasRoom(context, member.Answer!))
             .ThenBy(member => member.IsLeader).ThenBy(member => member.Record.Serial)
@@ -90,7 +90,7 @@ public static class AlarmRules
 
         // Compact again soon if keys have changed, because deleted and overwritten keys take up space until the next
         // compaction.
-        return HasNewHistory(context) && context.Now - compacted >= context.Desired.Times.AfterDeletions
+        return HasNewHistory(context) && context.Now - compactedAt >= context.Desired.Times.AfterDeletions
             ? Compact(context)
             : null;
     }
@@ -127,7 +127,7 @@ public static class AlarmRules
 
         return context.Observed.CompactionFailure is { } failure
             ? $"Compaction failed and will be retried: {failure.Why}"
-            : Advice(context);
+            : AdviseOnFullDatabase(context);
     }
 
     /// <summary>Handles a CORRUPT alarm for which no majority shows which member is wrong. Any member may have the last
@@ -165,7 +165,7 @@ public static class AlarmRules
 
     /// <summary>Returns the sentences for the status that say why a NOSPACE alarm is still set although no compaction
     /// has failed. They name what the operator waits for, or how the user can make room.</summary>
-    private static string Advice(PlanContext context)
+    private static string AdviseOnFullDatabase(PlanContext context)
     {
         const string Remedies = "Delete keys, or raise spec.storage.quota and, if necessary, spec.storage.size.";
         PlanTimeouts times = context.Desired.Times;
@@ -212,7 +212,7 @@ public static class AlarmRules
     /// defragmentation is repeated only if that would make enough room.</summary>
     private static bool IsWorthDefragmenting(PlanContext context, MemberContext member)
     {
-        bool wouldMakeRoom = member.Answer!.StoreInUseBytes < context.Rollout.QuotaBytes * RoomFrom;
+        bool wouldMakeRoom = member.Answer!.StoreInUseBytes < context.Rollout.QuotaBytes * RoomFraction;
         bool wasJustDefragmented =
             context.Now - member.Record.DefragmentedAt < context.Desired.Times.BetweenSpaceRecoveries;
         return wouldMakeRoom || !wasJustDefragmented;
@@ -224,5 +224,5 @@ public static class AlarmRules
     /// <summary>Whether the member's database file is far enough below the quota for a NOSPACE alarm to be
     /// disarmed.</summary>
     private static bool HasRoom(PlanContext context, ObservedMemberStatus answer) =>
-        answer.StoreBytes < context.Rollout.QuotaBytes * RoomFrom;
+        answer.StoreBytes < context.Rollout.QuotaBytes * RoomFraction;
 }

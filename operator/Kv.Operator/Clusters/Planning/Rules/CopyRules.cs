@@ -211,7 +211,7 @@ internal static class CopyRules
     {
         // MarkedFor is the cluster ID in the claim's annotation. So this asks whether the member's claim has the data
         // of the cluster in the status, but was copied or comes from an earlier KvCluster of this name.
-        bool IsRestored(MemberContext member) =>
+        bool HasRestoredClaim(MemberContext member) =>
             member.Volume is { IsStale: false, IsTerminating: false } volume &&
             (volume.IsLeftOver || volume.Origin == VolumeOrigin.Copy) &&
             volume.MarkedFor == context.Observed.Record.ClusterId;
@@ -220,9 +220,9 @@ internal static class CopyRules
 
         // The member list is null if no member reaches a quorum. A status is never discarded while a member does, or
         // while a KvRestore is replacing the data (a recovery).
-        bool isReplaced = context is { HasFormed: true, Observed: { Members: null, Record.Recovery: null } } &&
-            !hasOwnData && context.Members.Any(IsRestored);
-        if (!isReplaced)
+        bool describesOriginal = context is { HasFormed: true, Observed: { Members: null, Record.Recovery: null } } &&
+            !hasOwnData && context.Members.Any(HasRestoredClaim);
+        if (!describesOriginal)
             return null;
 
         // Lost claims are fenced (taken out of use) before the status is discarded. Otherwise the original cluster's ID
@@ -259,14 +259,14 @@ internal static class CopyRules
     /// created. Returns null if nothing is decided yet, or if there is no pod to delete or wait for.</summary>
     private static ClusterAction? EndInspections(PlanContext context)
     {
-        bool isDecided = context.Members.Count > 0 ||
+        bool isStartChosen = context.Members.Count > 0 ||
             context.Observed.Volumes.Any(volume => volume is { IsOurs: true, IsRetained: false });
 
         // An inspection pod stays if it is testing whether the replacement of a failed member can be scheduled.
         ObservedPod? pod = context.Observed.Pods
             .Where(pod => pod.Inspection is not null && !VacancyRules.Reserves(context, pod))
             .OrderBy(pod => pod.IsTerminating).FirstOrDefault();
-        if (!isDecided || pod is null)
+        if (!isStartChosen || pod is null)
             return null;
 
         // A terminating inspection pod is not waited for once the cluster has formed, because a pod on a dead node

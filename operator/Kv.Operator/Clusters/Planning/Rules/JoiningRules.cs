@@ -40,11 +40,11 @@ public static class JoiningRules
 
         if (member.Volume is null)
             return new ClusterAction.CreateVolume(member.Name, "The member is new.");
-        bool isEnding = member.Volume.IsTerminating || member.Pod is { IsTerminating: true };
+        bool isBeingDeleted = member.Volume.IsTerminating || member.Pod is { IsTerminating: true };
 
         // A member that already votes finishes its join even if its volume or pod is being deleted, because the repair
         // rules handle both cases.
-        if (member.IsVoter && isEnding)
+        if (member.IsVoter && isBeingDeleted)
             return ContinueAsVoter(context, member);
         if (member.Volume.IsTerminating)
             return ReattachRules.Unmount(context, member);
@@ -61,9 +61,9 @@ public static class JoiningRules
     {
         foreach (MemberContext member in context.Members)
         {
-            bool isClosed = member is { Record.Phase: MemberPhase.Ready, IsHealthy: true } &&
+            bool lacksServiceLabel = member is { Record.Phase: MemberPhase.Ready, IsHealthy: true } &&
                 member.Pod is { IsTerminating: false, IsOpenToClients: false };
-            if (isClosed)
+            if (lacksServiceLabel)
                 return new ClusterAction.OpenToClients(member.Name, member.Pod!.Uid, "It is a healthy voter.");
         }
 
@@ -149,9 +149,9 @@ public static class JoiningRules
                 : new ClusterAction.CreatePod(member.Name, PodStart.Resume, "", "The member has its data but no pod.");
 
             // If each member needs a node of its own, the new pod must keep off the nodes of the other members.
-            AvoidedPlaces? taken =
+            AvoidedPlaces? fullNodes =
                 isFirstStart && context.Desired.NeedsOwnNodes ? VacancyRules.FullNodes(context) : null;
-            return create with { Avoids = PlacementRules.PlacesToAvoid(context) ?? taken };
+            return create with { Avoids = PlacementRules.PlacesToAvoid(context) ?? fullNodes };
         }
 
         if (member.Pod.IsTerminating)

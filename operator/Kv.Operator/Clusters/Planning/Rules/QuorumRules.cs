@@ -52,7 +52,7 @@ public static class QuorumRules
 
         string missing = string.Join(
             ", ", context.Members.Where(member => !member.IsHealthy && member.Record.Phase != MemberPhase.Joining)
-                .Select(member => member.Name + Problem(member)));
+                .Select(member => member.Name + CauseSuffixOf(member)));
         string text = missing.Length == 0 ? "" : $". Unavailable members: {missing}";
         return context.HasLostQuorum
             ? new ClusterAction.Blocked(
@@ -64,7 +64,7 @@ public static class QuorumRules
 
     /// <summary>Returns the reason why a member is unavailable, in parentheses, to follow the member's name in a status
     /// message. Returns an empty string if no reason is known.</summary>
-    private static string Problem(MemberContext member) => member switch
+    private static string CauseSuffixOf(MemberContext member) => member switch
     {
         { HasVolume: false } => " (its volume is lost)",
         { Pod: null } => " (it has no pod)",

@@ -153,16 +153,16 @@ public static class RepairRules
 
         ClusterAction.Wait wait = context.Wait($"{member.Name} to recover{member.ProblemSuffix}");
         PlanTimeouts times = context.Desired.Times;
-        bool isBeyondRestart = member.Pod!.Problem is PodProblem.Unschedulable or PodProblem.ImageMissing ||
+        bool cannotRestartHelp = member.Pod!.Problem is PodProblem.Unschedulable or PodProblem.ImageMissing ||
             member.Pod.HasExternalProblem;
         bool isSlow = member.Answer is { ServesReads: true } || member.Pod.IsAdvancing;
-        if (isBeyondRestart || isSlow || member.SilentFor(context.Now) < times.SilentBeforeRestart)
+        if (cannotRestartHelp || isSlow || member.SilentFor(context.Now) < times.SilentBeforeRestart)
             return wait;
 
         int restarts = member.Record.Restarts;
         TimeSpan pause = times.BetweenRestarts * Math.Pow(2, Math.Max(0, restarts - 1));
-        bool isEarly = member.Record.RestartedAt is { } last && context.Now - last < pause;
-        if (isEarly)
+        bool isInPause = member.Record.RestartedAt is { } last && context.Now - last < pause;
+        if (isInPause)
             return wait;
         if (restarts < times.RestartsMax)
         {

@@ -39,8 +39,8 @@ public static class RestoreChecks
 
         // The restored cluster must begin at a higher revision (NewRevision) than clients have seen, with a margin for
         // the writes until the members stop. MayGoBack means that the user has accepted a lower revision.
-        long? room = recovery.NewRevision - context.Observed.Answers.Max(each => (long?)each.Revision);
-        if (recovery.NewRevision > 0 && room < RevisionFloor.StopMargin && !restore.MayGoBack)
+        long? revisionGap = recovery.NewRevision - context.Observed.Answers.Max(each => (long?)each.Revision);
+        if (recovery.NewRevision > 0 && revisionGap < RevisionFloor.StopMargin && !restore.MayGoBack)
             return "The cluster's revision has caught up with the one with which the restored cluster would begin.";
 
         // The remaining checks apply only if the cluster is rebuilt from the data of one surviving member.

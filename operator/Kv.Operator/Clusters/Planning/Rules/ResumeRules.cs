@@ -25,17 +25,17 @@ internal static class ResumeRules
 
         // MarkedFor is the ID of the cluster whose data a claim holds. A left-over claim comes from an earlier
         // KvCluster, and a stale claim has data that is known to be out of date.
-        ObservedVolume[] marked =
+        ObservedVolume[] withData =
         [
             .. context.Observed.Volumes.Where(volume => volume is { MarkedFor: not 0, IsTerminating: false } &&
                 context.Desired.SerialOf(volume.Member) >= 0),
         ];
-        ObservedVolume[] old = [.. marked.Where(volume => volume.IsLeftOver)];
+        ObservedVolume[] old = [.. withData.Where(volume => volume.IsLeftOver)];
         ObservedVolume[] usable = [.. old.Where(volume => volume is { IsStale: false, IsLost: false })];
 
         // If this KvCluster already owns a claim with data, that claim records which old cluster was chosen. A
         // restarted operator therefore goes on taking the claims of the same cluster.
-        if (marked.FirstOrDefault(volume => volume is { IsOurs: true, IsRetained: false }) is { } taken)
+        if (withData.FirstOrDefault(volume => volume is { IsOurs: true, IsRetained: false }) is { } taken)
             return TakeNext(usable.Where(volume => volume.Origin != VolumeOrigin.Copy), taken.MarkedFor);
         if (context.Desired.ResumeFrom is not 0 and var chosen)
         {

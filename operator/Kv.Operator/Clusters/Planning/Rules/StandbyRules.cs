@@ -76,8 +76,8 @@ public static class StandbyRules
     private static ClusterAction.FenceVolume? SetAsideOwn(PlanContext context, ObservedVolume volume)
     {
         ClusterRecord record = context.Observed.Record;
-        bool wasGivenUp = record.SetAside != 0 && !volume.HoldsOtherThan(record.SetAside);
-        return wasGivenUp && record.LastRecovery is { } last
+        bool isOfFormerCluster = record.SetAside != 0 && !volume.HoldsOtherThan(record.SetAside);
+        return isOfFormerCluster && record.LastRecovery is { } last
             ? new ClusterAction.FenceVolume(volume.Member, volume.Uid, last.Number, KeptBeside)
             : null;
     }

@@ -147,8 +147,8 @@ internal static class SwitchRules
         // is no reason to start again.
         bool isPromising = pod.ReadySince is not null || pod.IsAdvancing ||
             (pod.Problem == PodProblem.None && pod.Template == context.Rollout.Proven?.BuildsAs);
-        bool isDead = pod.IsFinished || (!isPromising && pod.Template != context.Rollout.HashFor(pod.Member));
-        return pod is { IsOurs: true, IsTerminating: false } && isDead
+        bool mustBeRecreated = pod.IsFinished || (!isPromising && pod.Template != context.Rollout.HashFor(pod.Member));
+        return pod is { IsOurs: true, IsTerminating: false } && mustBeRecreated
             ? RecoveryRules.DeletePod(pod, "The pod has stopped, or its settings are outdated.")
             : null;
     }

@@ -42,18 +42,18 @@ public static class TemplateRules
     {
         ClusterRecord record = context.Observed.Record;
         MemberContext member = context.Members.First(each => each.Name == name);
-        TimeSpan? down = context.Now - (member.Record.SilentSince ?? member.Record.Since);
-        bool hasLasted = down >= context.Desired.Times.FailingBeforeChange;
+        TimeSpan? downFor = context.Now - (member.Record.SilentSince ?? member.Record.Since);
+        bool hasRefusalLasted = downFor >= context.Desired.Times.FailingBeforeChange;
         bool hadNewSettings = context.Rollout.NextFor(name) is null;
         if (hadNewSettings)
         {
-            return hasLasted
+            return hasRefusalLasted
                 ? record.Failing(name, context.Rollout.Fail(member, $"the API server refuses its pod: {error}"))
                 : record;
         }
 
-        bool givesWay = wouldSpecCure || hasLasted;
-        return givesWay && context.Rollout.MayTry ? record.Rolling(name, context.Desired.Template) : record;
+        bool dropsOldSettings = wouldSpecCure || hasRefusalLasted;
+        return dropsOldSettings && context.Rollout.MayTry ? record.Rolling(name, context.Desired.Template) : record;
     }
 
     /// <summary>Deletes the member's pod if the member should get its other settings, the old or the new. Returns null

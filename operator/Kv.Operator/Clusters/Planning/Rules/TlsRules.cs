@@ -48,9 +48,9 @@ public static class TlsRules
     {
         if (context.Observed.Record.Tls?.Peer is not { } state || FindWrongPeerUrl(context, state) is not { } entry)
             return null;
-        TlsMode refusing = state.UsesTls ? Plain : Tls;
+        TlsMode incompatibleMode = state.UsesTls ? Plain : Tls;
         return context is { Quorum.AreAllHealthy: true, DoViewsAgree: true } &&
-            context.Members.All(member => member.Pod?.PeerPort != refusing)
+            context.Members.All(member => member.Pod?.PeerPort != incompatibleMode)
             ? new ClusterAction.UpdatePeerUrl(
                 entry.Member, entry.Id, $"Its peers now use {NameOf(state.UsesTls)} to reach it.")
             : null;
@@ -159,9 +159,9 @@ public static class TlsRules
         // The waits are skipped if a member still runs in the target mode, because nothing can depend yet on the
         // protocol that this mode refuses. They are also skipped if the only member is down and goes back to plain
         // text. Skipping the waits lets the user revert a stalled change.
-        bool isUndone = context.Members.Any(member => member.Pod?.ModeOf(desired.Port) == next) ||
+        bool isReverting = context.Members.Any(member => member.Pod?.ModeOf(desired.Port) == next) ||
             (next == Plain && context.Members is [{ IsDown: true, Pod.Problem: not PodProblem.None }]);
-        if (isUndone)
+        if (isReverting)
             return null;
         if (UnlessRefused(context, desired, AwaitRoll(context)) is { } problem)
             return problem;
