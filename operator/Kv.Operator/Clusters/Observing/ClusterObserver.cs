@@ -30,17 +30,26 @@ internal sealed class ClusterObserver(
     private readonly ObjectInspector _inspector = new(client, zones, clock);
     private readonly MemberPoller _poller = new(client, calls, clock);
 
+    /// <summary>Reads the present state of a cluster from Kubernetes and from its members, so that the planner can
+    /// choose an action. Also notes in the operator's memory what is needed after this reconcile pass.</summary>
+    /// <param name="preparation">The result of the pass's first step: the spec in force, and the certificates for calls
+    /// to the members.</param>
+    /// <param name="state">What the operator remembers about this cluster between passes.</param>
     public async Task<Observation> ObserveAsync(Preparation preparation, ReconcileState state, CancellationToken token)
     {
         ClusterCertificates certificates = preparation.Certificates ?? ClusterCertificates.None;
         Observation observation = await ReadAsync(preparation.Layout, preparation.Desired, certificates, state, token);
 
+        // The operator remembers one of its own members that reaches a quorum, for later calls to the cluster. It also
+        // notes that this process has now observed the cluster, and keeps figures for the status page's charts.
         state.Voter = observation.PreferredEndpoint(isOwn: true);
         state.HasLooked = true;
         state.History.Add(observation.Observed.Now, observation.Observed.Answers);
         return AddDerivedFacts(observation, preparation);
     }
 
+    /// <summary>Collects the facts that the planner needs: the operator's earlier decisions from the KvCluster's status
+    /// (the record), the pods and claims, the members' answers, and the backup to restore, if any.</summary>
     private async Task<Observation> ReadAsync(
         ClusterLayout layout,
         DesiredCluster desired,
@@ -54,9 +63,13 @@ internal sealed class ClusterObserver(
             await _poller.PollAsync(layout, desired, record, found.Pods, certificates.Trust, state.Access, token);
         (ObservedPod[] pods, ObservedVolume[] volumes) =
             await _inspector.InspectAsync(layout, desired, found, state.Starts, token);
+
+        // Only a cluster that is being restored from a backup has a snapshot, or a problem with finding one.
         (RestoreSource? snapshot, string? snapshotProblem) =
             await new SnapshotFinder(client).FindAsync(layout, record, clock.GetUtcNow(), token);
 
+        // Source is the state of an etcd cluster that the operator is taking over. BridgedAt says when the operator
+        // last wrote the temporary Secrets that the members mount while their certificates' issuer changes.
         var observed = new ObservedCluster
         {
             Now = clock.GetUtcNow(),
@@ -92,9 +105,9 @@ internal sealed class ClusterObserver(
         };
     }
 
-    /// <summary>Adds the facts that follow from the finished observation and from step 1 of the pass. Also starts or
-    /// stops the timers that are saved in the status, such as the time since which a member has been
-    /// unhealthy.</summary>
+    /// <summary>Adds the facts that follow from the finished observation and from the first step of the reconcile pass,
+    /// such as whether the certificates are ready. Also starts or stops the timers that are saved in the status, such
+    /// as the time since which a member has been unhealthy.</summary>
     private static Observation AddDerivedFacts(Observation observation, Preparation preparation)
     {
         DesiredCluster desired = preparation.Desired;
@@ -115,8 +128,8 @@ internal sealed class ClusterObserver(
         return observation with { Observed = observed, IsLockedOut = isLockedOut };
     }
 
-    /// <summary>Returns the words that follow "Waiting for" in the status if spec.auth.enabled is not in force yet;
-    /// otherwise null.</summary>
+    /// <summary>Describes the pending switch of the cluster's authentication, in words that follow "Waiting for" in the
+    /// status. Returns null if spec.auth.enabled is not set, or is already in force.</summary>
     private static string? DescribeAwaitedAuth(ClusterLayout layout)
     {
         KvAuthStatus? status = layout.Cluster.Status?.Auth;
@@ -127,7 +140,8 @@ internal sealed class ClusterObserver(
         return $"authentication to be {(isWanted ? "on" : "off")}{cause}";
     }
 
-    /// <summary>Adds what earlier passes have learned, above all which of their actions have failed.</summary>
+    /// <summary>Adds to the observed state what the operator remembers from earlier reconcile passes, above all which
+    /// of their actions have failed, so that the planner does not simply repeat those actions.</summary>
     private ObservedCluster AddMemory(ObservedCluster observed, DesiredCluster desired, ReconcileState state) =>
         observed with
         {
@@ -147,11 +161,13 @@ internal sealed class ClusterObserver(
         return observed with { Pods = [.. withProgress.Select(pod => state.Crashes.Count(pod, observed.Now))] };
     }
 
-    /// <summary>Adds the confirmed KvRestores, and the state of the successor. The successor is the first member of the
-    /// restored cluster, which runs beside the old members during a recovery.</summary>
+    /// <summary>Adds the KvRestores that a user has confirmed, and the state of the successor. The successor is the
+    /// first member of the restored cluster. It runs beside the old members while a recovery (a restore that replaces
+    /// an existing cluster's data) is in progress.</summary>
     private async Task<ObservedCluster> AddRestoresAsync(
         ClusterLayout layout, ObservedCluster observed, MemberEndpoint? successor, CancellationToken token)
     {
+        // Seeding is the step of a recovery in which the successor starts from the restored data.
         if (successor is not null && observed.Record.Recovery?.Step == RecoveryStep.Seeding)
         {
             (ObservedMemberStatus? status, string? denial) =
@@ -174,6 +190,7 @@ internal sealed class ClusterObserver(
         CancellationToken token)
     {
         ClusterRecord record = observed.Record;
+
         observed = observed with
         {
             Templates = PodTemplates.Read(layout, desired, observed, pods),

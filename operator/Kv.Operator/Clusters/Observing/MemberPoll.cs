@@ -12,8 +12,9 @@ internal sealed record MemberPoll(IReadOnlyList<MemberEndpoint> Endpoints, IRead
     /// <summary>The error with which a member has denied the operator access; null if no member has.</summary>
     public string? Denial { get; init; }
 
-    /// <summary>The endpoint of the first member of the restored cluster during a recovery; otherwise null. That member
-    /// belongs to another cluster than the old members, so it is not polled with them.</summary>
+    /// <summary>The endpoint of the first member of the restored cluster while a restore replaces the cluster's data;
+    /// otherwise null. That member has another cluster ID than the old members, so it is not polled with
+    /// them.</summary>
     public MemberEndpoint? Successor { get; init; }
 
     /// <summary>The state of the etcd cluster that is being adopted; null if no adoption is in progress.</summary>
@@ -32,9 +33,13 @@ internal sealed record MemberPoll(IReadOnlyList<MemberEndpoint> Endpoints, IRead
         return newest?.Members?.Select(item => ToEntry(item, layout)).ToArray();
     }
 
+    /// <summary>Converts an item of etcd's member list to the planner's model. A member of this KvCluster is named
+    /// after its pod, and any other member after its ID.</summary>
     private static MemberEntry ToEntry(MemberListItem item, ClusterLayout layout)
     {
         string name = layout.MemberAt(item.PeerUrl) ?? AdoptionSourceReader.NameOf(item.Id);
+
+        // As in etcd, a member that was added but has never started has an empty name in the list.
         return new MemberEntry(item.Id, name, item.PeerUrl)
         {
             IsLearner = item.IsLearner,

@@ -18,6 +18,12 @@ internal sealed class MemberPoller(IKubernetesClient client, IMemberClient calls
     /// <summary>Why the operator could not connect to a member in this pass, by the member's name.</summary>
     public IReadOnlyDictionary<string, ConnectionFailure> Failures => _failures;
 
+    /// <summary>Asks all of a cluster's members for their status and their member list. While the operator takes over a
+    /// running etcd cluster, the original members of that cluster are asked too.</summary>
+    /// <param name="record">The operator's earlier decisions from the KvCluster's status, including the cluster's
+    /// ID.</param>
+    /// <param name="trust">The CA and the client certificate for calls to the members; null if there are none.</param>
+    /// <param name="access">Holds the operator's user name and password for this cluster.</param>
     public async Task<MemberPoll> PollAsync(
         ClusterLayout layout,
         DesiredCluster desired,
@@ -29,6 +35,9 @@ internal sealed class MemberPoller(IKubernetesClient client, IMemberClient calls
     {
         // The members of a cluster that is being deleted are not asked, because the deletion must not depend on them.
         MemberEndpoint[] all = desired.IsDeleting ? [] : await FindEndpointsAsync(layout, pods, trust, access, token);
+
+        // During a restore, the successor is the first member of the restored cluster. It runs beside the old members
+        // with another cluster ID, so the caller asks it separately.
         MemberEndpoint? successor = all.FirstOrDefault(each => each.Member == record.Recovery?.Successor());
         MemberEndpoint[] endpoints = [.. all.Where(each => each != successor)];
 
@@ -56,8 +65,8 @@ internal sealed class MemberPoller(IKubernetesClient client, IMemberClient calls
         return await calls.ListAlarmsAsync(endpoint, token);
     }
 
-    /// <summary>Asks for the status of a restored cluster's first member, which runs beside the old members during a
-    /// recovery.</summary>
+    /// <summary>Asks for the status of a restored cluster's first member (the successor). That member runs beside the
+    /// old members during a restore, and the operator switches to it only once it serves.</summary>
     /// <returns>The member's status, which is null unless the member serves as the only member of a new cluster, and
     /// the error if the member has denied the operator access.</returns>
     public async Task<(ObservedMemberStatus? Status, string? Denial)> AskSuccessorAsync(
@@ -80,6 +89,10 @@ internal sealed class MemberPoller(IKubernetesClient client, IMemberClient calls
         return (isItself && isNewCluster ? report.Answer : null, denial);
     }
 
+    /// <summary>Returns the address and the credentials for calling each member's pod that has an IP address. The
+    /// operator's password is first read again from its Secret, if that is due.</summary>
+    /// <param name="trust">The CA and the client certificate for calls to the members; null if there are none.</param>
+    /// <param name="access">Holds the operator's user name and password for this cluster.</param>
     private async Task<MemberEndpoint[]> FindEndpointsAsync(
         ClusterLayout layout,
         IEnumerable<V1Pod> pods,
@@ -104,8 +117,11 @@ internal sealed class MemberPoller(IKubernetesClient client, IMemberClient calls
         }
     }
 
+    /// <summary>Whether a pod runs a member of this cluster, and has an IP address at which the operator can ask for
+    /// that member's status.</summary>
     private static bool CanBeAsked(V1Pod pod, ClusterLayout layout)
     {
+        // A pod with the annotation Inspects runs no member. It only reports which data a volume holds.
         bool isMemberPod =
             pod.GetAnnotation(Names.ClusterUid) == layout.Uid && pod.GetAnnotation(Names.Inspects) is null;
         if (!isMemberPod || string.IsNullOrEmpty(pod.Status.PodIP))
@@ -141,6 +157,8 @@ internal sealed class MemberPoller(IKubernetesClient client, IMemberClient calls
         return (reports, denials.FirstOrDefault(each => each is not null));
     }
 
+    /// <summary>Asks one member for its status and its member list. If the connection fails, the cause is noted in
+    /// <see cref="Failures"/>, so that the KvCluster's status can report it.</summary>
     /// <returns>The member's report, or the error with which the member has denied the call. Both are null if the
     /// member has not responded.</returns>
     private async Task<(MemberReport? Report, string? Denial)> AskAsync(MemberEndpoint member, CancellationToken token)

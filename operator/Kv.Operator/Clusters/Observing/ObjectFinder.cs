@@ -11,6 +11,10 @@ namespace Kv.Operator.Clusters.Observing;
 /// label but have the name of a member.</summary>
 internal sealed class ObjectFinder(IClusterObjects objects, IKubernetesClient client)
 {
+    /// <summary>Lists a cluster's pods and claims for one reconcile pass. The result also has objects that lack the
+    /// cluster's label but have a member's name, because they may be copied volumes or may block that name.</summary>
+    /// <param name="record">The operator's earlier decisions from the KvCluster's status, including the list of
+    /// members.</param>
     public async Task<FoundObjects> FindAsync(
         ClusterLayout layout, DesiredCluster desired, ClusterRecord record, CancellationToken token)
     {
@@ -69,6 +73,8 @@ internal sealed class ObjectFinder(IClusterObjects objects, IKubernetesClient cl
         }
     }
 
+    /// <summary>Reads the object of this name from the API server and adds it to the list, unless the list already has
+    /// that object or the object does not exist.</summary>
     private async Task AddIfMissingAsync<TEntity>(
         List<TEntity> known, string name, string @namespace, CancellationToken token)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>

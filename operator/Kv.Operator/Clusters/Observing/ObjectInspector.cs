@@ -13,6 +13,9 @@ namespace Kv.Operator.Clusters.Observing;
 /// such as their nodes, their volumes and the kubelet's events.</summary>
 internal sealed class ObjectInspector(IKubernetesClient client, NodeZones zones, TimeProvider clock)
 {
+    /// <summary>Converts a cluster's pods and data claims to the planner's model. For a pod that does not run, this
+    /// method also looks for the cause in related objects, so that the status can name that cause.</summary>
+    /// <param name="starts">Explains from a pod's events why the kubelet has not started that pod.</param>
     public async Task<(ObservedPod[] Pods, ObservedVolume[] Volumes)> InspectAsync(
         ClusterLayout layout, DesiredCluster desired, FoundObjects found, StartDelays starts, CancellationToken token)
     {
@@ -23,9 +26,14 @@ internal sealed class ObjectInspector(IKubernetesClient client, NodeZones zones,
             V1PersistentVolumeClaim? claim =
                 found.DataClaims.FirstOrDefault(each => each.Name() == ClusterLayout.VolumeNameOf(pod.Name()));
             ObservedPod observed = await ReadPodAsync(pod, layout, token);
+
+            // Three possible causes are checked: a missing storage class, a warning from the kubelet, and a deleted
+            // Secret, ConfigMap, claim or image that only the pod's outdated settings name.
             observed = await UnboundVolumes.ExplainAsync(observed, claim, client, token);
             observed = await starts.ExplainAsync(observed, pod, client, clock.GetUtcNow(), token);
             observed = DroppedObjects.Explain(observed, pod, layout, desired);
+
+            // A member is stranded if its volume was on the disk of a node that no longer exists.
             (observed, bool isStranded) = await AddNodeStateAsync(observed, pod, claim, token);
             pods.Add(observed);
             if (isStranded)
@@ -38,6 +46,8 @@ internal sealed class ObjectInspector(IKubernetesClient client, NodeZones zones,
         return ([.. pods], [.. volumes]);
     }
 
+    /// <summary>Converts a pod to the planner's model, with its node, its zone, and whether a backup tool such as
+    /// Velero has restored it.</summary>
     private async Task<ObservedPod> ReadPodAsync(V1Pod pod, ClusterLayout layout, CancellationToken token)
     {
         ObservedPod observed = ObservedStateReader.Read(pod, pod.Name(), layout.Uid) with
@@ -47,13 +57,17 @@ internal sealed class ObjectInspector(IKubernetesClient client, NodeZones zones,
         };
         observed = RestoredObjectReader.Add(observed, pod, layout);
 
-        // The flags that restrict which certificates a member accepts from peers are not part of the template hash. A
-        // pod that lacks those flags gets a hash that matches no template, so that the rollout replaces the pod.
+        // The template hash identifies a pod's settings, and the operator replaces a pod whose hash is outdated. That
+        // hash does not cover the flags that restrict which certificates a member accepts from peers. So if the
+        // operator is to roll those flags out, a pod that lacks them is given a hash that is always outdated. A pod
+        // that only inspects a volume runs no member, and needs no such flags.
         bool isMemberPod = observed.Inspection is null;
         bool admitsAnyPeer = isMemberPod && PeerAdmission.IsRolledOut(layout) && PeerAdmission.IsMissingIn(layout, pod);
         return admitsAnyPeer ? observed with { Template = $"{observed.Template}-any-peer" } : observed;
     }
 
+    /// <summary>Finds out whether the Kubernetes node of a member's pod, or the node that holds its local volume, is
+    /// down or gone. The planner needs that to decide whether to wait for the member or to replace it.</summary>
     /// <returns>The pod with the state of its node, and whether the pod's volume is stranded, which means that no node
     /// can reach the volume any more.</returns>
     private async Task<(ObservedPod Pod, bool IsStranded)> AddNodeStateAsync(
@@ -84,6 +98,8 @@ internal sealed class ObjectInspector(IKubernetesClient client, NodeZones zones,
         ObservedVolume volume = ObservedStateReader.Read(claim, layout);
         if (strandedMembers.Contains(volume.Member))
             return volume with { IsLost = true };
+
+        // A retained claim is kept although no member uses it, so its log does not matter.
         if (volume is { IsOurs: true, IsRetained: true })
             return volume;
 

@@ -11,11 +11,16 @@ internal sealed class NodeHealth(IKubernetesClient client, TimeProvider clock)
 {
     private static readonly TimeSpan TerminationSlack = TimeSpan.FromMinutes(1);
 
+    /// <summary>Returns the time since which a Kubernetes node has not been ready; null if the node is ready, or has no
+    /// condition Ready.</summary>
     public static DateTimeOffset? DownSince(V1Node node) =>
         node.Status?.Conditions?.FirstOrDefault(each => each is { Type: "Ready", Status: not "True" }) is { } down
             ? ObservedStateReader.TimeOf(down.LastTransitionTime)
             : null;
 
+    /// <summary>Returns the pod with the time since which its Kubernetes node is down, and with whether that node is
+    /// cordoned, so that the planner can decide to replace the member. A pod that has no node, or is ready and not
+    /// terminating, is returned unchanged.</summary>
     public async Task<ObservedPod> AddAsync(ObservedPod observed, V1Pod pod, CancellationToken cancellationToken)
     {
         if (observed is { Node: "" } or { IsTerminating: false, ReadySince: not null })
@@ -31,6 +36,8 @@ internal sealed class NodeHealth(IKubernetesClient client, TimeProvider clock)
             : observed;
     }
 
+    /// <summary>Reads a Kubernetes node. Returns null if the node does not exist, or if the operator may not read
+    /// it.</summary>
     private async Task<V1Node?> FindAsync(string name, CancellationToken cancellationToken)
     {
         try

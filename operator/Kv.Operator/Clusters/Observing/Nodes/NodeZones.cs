@@ -24,8 +24,8 @@ public sealed class NodeZones(IKubernetesClient client, TimeProvider clock)
 
     internal SchedulableNodes Schedulable { get; } = new(client, clock);
 
-    /// <summary>Returns the pod's zone; an empty string if the zone is unknown or the pod is not scheduled yet.
-    /// </summary>
+    /// <summary>Returns the availability zone in which a pod runs, from the pod's own label or else from its Node's
+    /// label. The result is empty if the zone is unknown or the pod is not scheduled yet.</summary>
     public async Task<string> OfAsync(V1Pod pod, CancellationToken cancellationToken)
     {
         if (pod.GetLabel(ZoneLabel) is { } reported)
@@ -68,5 +68,8 @@ public sealed class NodeZones(IKubernetesClient client, TimeProvider clock)
         }
     }
 
+    /// <summary>A cached zone of a Node.</summary>
+    /// <param name="At">When the zone was read.</param>
+    /// <param name="For">How long after that time the zone may be used without reading it again.</param>
     private sealed record Known(string Zone, DateTimeOffset At, TimeSpan For);
 }

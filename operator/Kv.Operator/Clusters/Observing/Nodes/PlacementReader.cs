@@ -11,9 +11,12 @@ namespace Kv.Operator.Clusters.Observing.Nodes;
 /// are listed only if too many voters share a node or a zone.</summary>
 internal static class PlacementReader
 {
-    private static readonly TimeSpan Fresh = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan Stale = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan AgeMaxBeforeMove = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan AgeMaxWithoutMove = TimeSpan.FromMinutes(10);
 
+    /// <summary>If too many voters share a Kubernetes node or zone, adds to the observed state since when that is so,
+    /// and which nodes would accept a member's pod. The planner needs both facts to move a member. If no move is
+    /// wanted, the observed state is returned unchanged.</summary>
     public static async Task<ObservedCluster> AddAsync(
         ClusterLayout layout,
         PlanContext context,
@@ -35,7 +38,11 @@ internal static class PlacementReader
         if (sample is null)
             return observed;
 
-        TimeSpan ageMax = desired.Times.MoveAfter < Stale ? desired.Times.MoveAfter + Fresh : Stale;
+        // MoveAfter is how long voters must have shared a node or zone before one of them is moved. The cached list of
+        // nodes may be about that old, up to a limit.
+        TimeSpan ageMax = desired.Times.MoveAfter < AgeMaxWithoutMove
+            ? desired.Times.MoveAfter + AgeMaxBeforeMove
+            : AgeMaxWithoutMove;
         observed = observed with
         {
             AtRiskSince = stored.AtRiskSince,
@@ -47,6 +54,6 @@ internal static class PlacementReader
         (_, ClusterAction next) = ClusterPlan.Explain(desired, observed);
         if (next is not ClusterAction.EnterPhase { Cause: ReplacementCause.Placement })
             return observed;
-        return observed with { UsableNodes = await nodes.ForAsync(sample.Spec, Fresh, cancellationToken) };
+        return observed with { UsableNodes = await nodes.ForAsync(sample.Spec, AgeMaxBeforeMove, cancellationToken) };
     }
 }

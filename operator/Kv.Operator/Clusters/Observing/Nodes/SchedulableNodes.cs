@@ -28,6 +28,8 @@ internal sealed class SchedulableNodes(IKubernetesClient client, TimeProvider cl
         pod.NodeSelector?.All(node.Labels.Contains) != false &&
         node.Taints.All(taint => pod.Tolerations?.Any(toleration => Tolerates(toleration, taint)) == true);
 
+    /// <summary>Whether a pod with this toleration can be scheduled on a node with this taint, and can stay
+    /// there.</summary>
     private static bool Tolerates(V1Toleration toleration, V1Taint taint)
     {
         // A toleration with a time limit does not count, because the pod would be evicted when that time is over.
@@ -40,6 +42,8 @@ internal sealed class SchedulableNodes(IKubernetesClient client, TimeProvider cl
         return matchesEffect && matchesKey && matchesValue;
     }
 
+    /// <summary>Lists the Kubernetes nodes that are neither cordoned nor down, page by page. Returns null if the API
+    /// server fails or refuses the request.</summary>
     private async Task<List<Node>?> ListAsync(CancellationToken cancellationToken)
     {
         var nodes = new List<Node>();

@@ -20,8 +20,9 @@ internal static class BootstrapCorrection
         "--before-deletion-of=", "--timeline=", "--bucket-as-of=",
     ];
 
-    /// <summary>Returns the pod with an empty template hash if it is still trying to restore a backup that the spec no
-    /// longer names, so that the plan replaces the pod. Any other pod is returned unchanged.</summary>
+    /// <summary>Marks a new cluster's first pod as outdated if it is still trying to restore a backup that the spec no
+    /// longer names, so that the operator replaces the pod. The mark is an empty template hash (the hash of the pod's
+    /// settings). Any other pod is returned unchanged.</summary>
     /// <param name="source">The snapshot or log archive that the spec names; null if it cannot be read. A pod whose
     /// init container fails is then replaced too.</param>
     public static ObservedPod Apply(

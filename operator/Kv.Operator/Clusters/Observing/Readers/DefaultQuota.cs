@@ -8,12 +8,16 @@ namespace Kv.Operator.Clusters.Observing.Readers;
 /// shrink.</summary>
 internal static class DefaultQuota
 {
-    /// <summary>Returns the default quota in bytes for the next status; null if the spec sets a quota.</summary>
+    /// <summary>Returns the storage quota in bytes to save in status.defaultQuota; null if the spec sets its own quota.
+    /// A quota that is already saved rises only after all volumes in use have reached the spec's size, and never
+    /// falls.</summary>
     public static long? Next(ClusterLayout layout, ObservedCluster observed)
     {
         if (layout.Spec.Storage.Quota is not null)
             return null;
 
+        // A retained claim is kept although no member uses it. The exception is the claim of a standby (a cluster that
+        // only replays another site's log), which is labeled as retained while it is in use.
         bool IsInUse(ObservedVolume volume) => !volume.IsRetained || (volume.IsStandby && layout.IsStandby);
         ObservedVolume[] volumes = [.. observed.Volumes.Where(volume => volume.IsOurs && IsInUse(volume))];
         bool haveAllGrown = volumes.Length > 0 && volumes.All(volume => volume.CapacityBytes >= layout.VolumeBytes);

@@ -10,6 +10,9 @@ namespace Kv.Operator.Clusters.Observing.Readers;
 /// <summary>Converts a KvCluster's spec to the planner's model of the desired state.</summary>
 public static class DesiredStateReader
 {
+    /// <summary>Converts a KvCluster's spec and annotations to the desired state with which the planner compares the
+    /// running cluster. An invalid spec causes no exception, but is described in the result's Problem.</summary>
+    /// <param name="times">The operator's default timeouts, some of which the spec can override.</param>
     public static DesiredCluster Read(ClusterLayout layout, PlanTimeouts times)
     {
         KvClusterSpec spec = layout.Spec;
@@ -32,6 +35,8 @@ public static class DesiredStateReader
             Upgrade = layout.Images.Upgrade,
             Times = TimesOf(spec, times),
         };
+
+        // Template, the hash of a member's desired pod, stays empty unless the spec is valid.
         if (desired.Problem is null)
             desired = AddTemplateAndSizes(desired, layout);
         desired = AddVolumePolicies(desired, spec.Storage);
@@ -54,6 +59,8 @@ public static class DesiredStateReader
         };
     }
 
+    /// <summary>Adds what spec.storage says about the members' volumes: their storage class, whether they are kept
+    /// after a scale-down or a deletion, and from which existing volumes a new cluster may start.</summary>
     private static DesiredCluster AddVolumePolicies(DesiredCluster desired, StorageSpec storage) => desired with
     {
         StorageClass = storage.StorageClassName,
@@ -64,6 +71,9 @@ public static class DesiredStateReader
         TakesCopies = storage.ResumeFrom == StorageSpec.Copy,
     };
 
+    /// <summary>Adds whether the cluster starts from existing data. That includes whether it takes over (adopts) a
+    /// running etcd cluster or has done so, and whether the user allows the removal of etcd's original
+    /// members.</summary>
     private static DesiredCluster AddBootstrap(DesiredCluster desired, ClusterLayout layout) => desired with
     {
         HasBootstrap = layout.Spec.Bootstrap is not null,
@@ -71,6 +81,8 @@ public static class DesiredStateReader
         IsAdoptionFinal = layout.Spec.Bootstrap?.FromEtcd?.Finalize == true,
     };
 
+    /// <summary>Adds whether the operator spreads the members over Kubernetes nodes and zones. It does not if the user
+    /// has given an affinity.</summary>
     private static DesiredCluster AddSpread(DesiredCluster desired, SchedulingSpec scheduling) => desired with
     {
         SpreadsOverNodes = scheduling is { Affinity: null, NodeSpread: not SpreadRule.Off },
@@ -78,6 +90,8 @@ public static class DesiredStateReader
         NeedsOwnNodes = scheduling.NodeSpread == SpreadRule.Required,
     };
 
+    /// <summary>Returns the planner's timeouts: the operator's defaults, with the values that spec.repair
+    /// overrides.</summary>
     private static PlanTimeouts TimesOf(KvClusterSpec spec, PlanTimeouts defaults) => defaults with
     {
         NodeTimeout = SecondsOf(spec.Repair?.NodeTimeoutSeconds) ?? defaults.NodeTimeout,
@@ -134,10 +148,15 @@ public static class DesiredStateReader
         return layout.Cluster.GetAnnotation(Names.HibernateWithoutSnapshot) == "true" ? "an annotation says so" : null;
     }
 
+    /// <summary>Describes the TLS mode that the spec wants on the client port, with the facts that the planner needs to
+    /// change that mode without locking out the clients or the operator.</summary>
     private static DesiredTls ClientTlsOf(ClusterLayout layout)
     {
         (TlsState wanted, _) = TlsInForce.Wanted(layout.Spec);
         bool hasPassword = layout.IsAuthManaged || layout.Spec.Auth?.SecretName is not null;
+
+        // IsForced means that an annotation allows the change although clients still connect in the old way.
+        // LeavesNoLogin means that the operator would have neither a certificate nor a password after the change.
         return new DesiredTls(TlsPort.Client, wanted.Mode)
         {
             HasNewIssuer = TlsInForce.HasNewIssuer(layout.Cluster, TlsPort.Client),
@@ -147,6 +166,8 @@ public static class DesiredStateReader
         };
     }
 
+    /// <summary>Describes the TLS mode that the spec wants on the peer port, and whether the spec names another
+    /// certificate issuer for that port than the one in use.</summary>
     private static DesiredTls PeerTlsOf(ClusterLayout layout)
     {
         (_, TlsState wanted) = TlsInForce.Wanted(layout.Spec);

@@ -11,8 +11,12 @@ namespace Kv.Operator.Clusters.Observing.Readers;
 /// </summary>
 internal static class DroppedObjects
 {
+    /// <summary>Notes whether a pod with outdated settings cannot start because a Secret, ConfigMap, claim or image is
+    /// missing that the present spec no longer needs. The operator then gives that member the present settings at once,
+    /// instead of waiting for the old pod.</summary>
     public static ObservedPod Explain(ObservedPod observed, V1Pod pod, ClusterLayout layout, DesiredCluster desired)
     {
+        // Template is a hash of the settings from which a pod is built.
         bool isOutdated = desired.Problem is null && observed.Template != desired.Template;
         if (!isOutdated || observed.ReadySince is not null || observed.ProblemText.Length == 0)
             return observed;
@@ -41,6 +45,8 @@ internal static class DroppedObjects
         .. (volume.Projected?.Sources ?? []).Select(source => source.Secret?.Name ?? source.ConfigMap?.Name),
     ];
 
+    /// <summary>Returns the names of the Secrets and ConfigMaps from which a container's variables come, with null for
+    /// each variable that comes from neither.</summary>
     private static IEnumerable<string?> NamesIn(V1Container container) =>
     [
         .. (container.Env ?? [])

@@ -35,6 +35,9 @@ public sealed class LiveObjects(IKubernetesClient client) : IClusterObjects
 
     public bool IsBudgetGone(string @namespace, string name) => false;
 
+    /// <summary>Whether a storage class allows volume expansion. The result is null if the class does not exist, or if
+    /// the operator may not read it.</summary>
+    /// <param name="storageClass">The name of the class; null for the Kubernetes cluster's default class.</param>
     public async Task<bool?> CanGrowAsync(string? storageClass, CancellationToken cancellationToken)
     {
         try

@@ -7,8 +7,9 @@ namespace Kv.Operator.Clusters.Observing.Readers;
 /// needs a quorum but no credentials, so the pods show whether the clients are served.</summary>
 internal static class LockOut
 {
-    /// <summary>Whether a quorum of the voters has ready pods, although the operator is denied access and no member has
-    /// given it the member list.</summary>
+    /// <summary>Whether the cluster serves its clients while it denies the operator access. That is the case if a
+    /// member has denied a call, no member has returned the member list, and a quorum of the voters has ready
+    /// pods.</summary>
     public static bool IsLockedOut(DesiredCluster desired, Observation observation)
     {
         if (observation.Denial is null || observation.Observed.Members is not null)

@@ -9,6 +9,9 @@ namespace Kv.Operator.Clusters.Observing.Readers;
 /// kv-node's log.</summary>
 public static partial class MemberExit
 {
+    /// <summary>Classifies why a member's container has exited, so that the planner can tell damaged data from a
+    /// problem of the environment, such as too little memory.</summary>
+    /// <param name="ended">The container's last termination; null if the container has never exited.</param>
     public static ExitReason ReasonOf(V1ContainerStateTerminated? ended)
     {
         if (ended?.Reason is "OOMKilled" or "StartError" or "ContainerCannotRun")

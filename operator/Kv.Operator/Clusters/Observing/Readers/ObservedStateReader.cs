@@ -12,9 +12,17 @@ namespace Kv.Operator.Clusters.Observing.Readers;
 /// <summary>Converts Kubernetes pods and claims to the planner's model. It makes no request.</summary>
 public static class ObservedStateReader
 {
+    /// <summary>Converts a member's pod to the planner's model: which cluster owns it, which settings it runs with,
+    /// where it is in its lifecycle, and what keeps it from running.</summary>
+    /// <param name="clusterUid">The UID of the KvCluster. The pod counts as that cluster's own if it names this
+    /// UID.</param>
     public static ObservedPod Read(V1Pod pod, string member, string clusterUid)
     {
         V1ResourceRequirements resources = ResourcesOf(pod);
+
+        // When the operator creates a pod, it notes in annotations the hash of the pod's settings (Template), and the
+        // member list with which a joining pod starts. Recovery is the number of the recovery from a lost quorum for
+        // which the pod runs with --force-new-cluster, or 0.
         var observed = new ObservedPod(member, pod.Uid(), pod.ResourceVersion() ?? "")
         {
             IsOurs = pod.GetAnnotation(Names.ClusterUid) == clusterUid,
@@ -34,12 +42,18 @@ public static class ObservedStateReader
     public static ObservedVolume Read(V1PersistentVolumeClaim claim, ClusterLayout layout) =>
         RestoredObjectReader.Add(Read(claim, MemberOf(claim), layout.Uid), claim, layout);
 
+    /// <summary>Returns the name of the member that a data claim belongs to, which is the claim's name without its
+    /// prefix.</summary>
     internal static string MemberOf(V1PersistentVolumeClaim claim)
     {
         const string Prefix = "data-";
         return claim.Name().StartsWith(Prefix, StringComparison.Ordinal) ? claim.Name()[Prefix.Length..] : claim.Name();
     }
 
+    /// <summary>Converts a member's data claim to the planner's model. A claim that names the UID of another KvCluster
+    /// counts as left over from that cluster.</summary>
+    /// <param name="clusterUid">The UID of the KvCluster. The claim counts as that cluster's own if it names this
+    /// UID.</param>
     public static ObservedVolume Read(V1PersistentVolumeClaim claim, string member, string clusterUid)
     {
         string? owner = claim.GetAnnotation(Names.ClusterUid);
@@ -110,6 +124,7 @@ public static class ObservedStateReader
     private static DateTimeOffset? FirstStartOf(V1ContainerStatus? container) =>
         container is { RestartCount: 0, State.Running.StartedAt: { } startedAt } ? TimeOf(startedAt) : null;
 
+    /// <summary>Returns the time since which a pod has been ready; null if it is not ready.</summary>
     private static DateTimeOffset? ReadySince(V1Pod pod)
     {
         V1PodCondition? ready = pod.Status.Conditions?.FirstOrDefault(condition => condition.Type == "Ready");
@@ -137,10 +152,15 @@ public static class ObservedStateReader
         };
     }
 
-    /// <summary>Adds what the operator has noted in a claim's labels and annotations.</summary>
+    /// <summary>Adds what the operator has noted in a claim's labels and annotations, above all which cluster's data
+    /// the volume holds, and whether a member may still use that data.</summary>
     private static ObservedVolume AddOperatorNotes(ObservedVolume volume, V1PersistentVolumeClaim claim)
     {
         bool Has(string annotation) => claim.GetAnnotation(annotation) is not null;
+
+        // A retained claim is kept although no member uses it. MarkedFor is the ID of the cluster whose data the volume
+        // holds. A fenced volume is one that no member may start from, and FencedBy is the number of the restore that
+        // fenced it. Voters lists the members that voted when the claim's KvCluster was deleted.
         return volume with
         {
             IsRetained = claim.GetLabel(Names.Retained) == "true",

@@ -36,6 +36,9 @@ public sealed class OperatorLogin
         _clusterId = clusterId;
 
         var wanted = LoginSecret.OfOperator(layout);
+
+        // If the operator manages authentication, it generates the Secret itself, and looks for it in every pass until
+        // it exists.
         bool awaitsGeneratedSecret = layout.IsAuthManaged && Login is null;
         DateTimeOffset due = layout.Defaults.Pace.NextRead(layout.Uid, _readAt, ReadAgainAfter);
         if (wanted == _secret && now < due && !awaitsGeneratedSecret)

@@ -9,6 +9,8 @@ namespace Kv.Operator.Clusters.Observing.Readers;
 /// <summary>Finds in a pod's status what keeps a member from running.</summary>
 internal static class PodProblems
 {
+    /// <summary>Finds in a member pod's status the first thing that keeps the member from running: the scheduling, an
+    /// init container, the image, or the member's own container.</summary>
     /// <returns>The kind of the problem, and a clause that describes it for the status. The text can also describe a
     /// delay that is no problem yet, and is otherwise empty.</returns>
     public static (PodProblem Problem, string Text) Find(V1Pod pod)
@@ -55,9 +57,13 @@ internal static class PodProblems
     public static V1ContainerStateTerminated? LastExitOf(V1ContainerStatus? container) =>
         container?.State?.Terminated ?? container?.LastState?.Terminated;
 
+    /// <summary>Returns the problem of the member's own container, with a clause for the status: the container cannot
+    /// be created, has run out of memory, or has crashed. Returns null if none of these applies.</summary>
     private static (PodProblem Problem, string Text)? FindInContainer(V1ContainerStatus container)
     {
         V1ContainerStateWaiting? waiting = container.State?.Waiting;
+
+        // The kind ImageMissing also covers the other things that a container needs, such as a missing Secret.
         if (CannotBeCreated(container))
             return (PodProblem.ImageMissing, $"its container cannot be created: {waiting!.Message}");
 
@@ -87,6 +93,9 @@ internal static class PodProblems
         ? $"its init container {init.Name} cannot be created: {init.State.Waiting.Message}"
         : DescribeExit($"its init container {init.Name}", LastExitOf(init));
 
+    /// <summary>Returns a clause for the status with a container's exit code and the error from its termination
+    /// message.</summary>
+    /// <param name="subject">The words that name the container at the start of the clause, such as "it".</param>
     private static string DescribeExit(string subject, V1ContainerStateTerminated? exit)
     {
         string code = (exit?.ExitCode ?? 0).ToString(CultureInfo.InvariantCulture);

@@ -21,8 +21,10 @@ internal static class PodTemplates
         "spec.pod.initContainers", "spec.pod.volumes",
     ];
 
-    /// <summary>Returns all known templates: those that the status stores, those of the existing pods, and as the last
-    /// one the desired template. The list is empty if the spec is invalid or the cluster has not formed.</summary>
+    /// <summary>Returns all known pod templates, so that a member can return to earlier settings after a failed
+    /// rollout. A template is a set of settings for a member's pod, with the hash of that pod. The list has the
+    /// templates that the status stores, those of the existing pods, and as the last one the desired template. It is
+    /// empty if the spec is invalid or the cluster has not formed.</summary>
     public static IReadOnlyList<PodTemplate> Read(
         ClusterLayout layout, DesiredCluster desired, ObservedCluster observed, IReadOnlyList<V1Pod> pods)
     {
@@ -38,6 +40,8 @@ internal static class PodTemplates
                 .Select(each => Describe(layout, each.Hash ?? "", each.Spec ?? "", wanted)).OfType<PodTemplate>(),
             wanted,
         ];
+
+        // A pod without a client port runs no member, and so has no template.
         foreach (ObservedPod found in observed.Pods.Where(each => each is { IsOurs: true, ClientPort: not null }))
         {
             if (all.Exists(each => each.Hash == found.Template))
@@ -53,9 +57,12 @@ internal static class PodTemplates
                 all.Insert(0, running);
         }
 
+        // An annotation on the claims says whether the members get the operator's default memory limit.
         bool hasDefaultMemory = observed.Volumes.Any(volume => volume is { IsOurs: true, HasDefaultMemory: true });
         return all.Count == 1 ? all : [.. all.Select(Compare)];
 
+        // Adds what the planner must know before it returns a member to this template: which tokens and certificates
+        // the member would accept, and whether it would have more memory than with the present spec.
         PodTemplate Compare(PodTemplate template)
         {
             ClusterLayout variant = layout.WithTemplate(template.Settings) ?? layout;
@@ -77,8 +84,11 @@ internal static class PodTemplates
             .Select(each => new KvPodTemplate { Hash = each.Hash, Spec = each.Settings }),
     ];
 
-    /// <summary>Builds the template for earlier settings, with their differences from the wanted template. Returns null
-    /// if the settings cannot be used to build a pod.</summary>
+    /// <summary>Describes earlier settings of a member's pod for the planner: how they differ from the wanted settings,
+    /// and whether their image can still read the members' data. Returns null if the settings cannot be used to build a
+    /// pod.</summary>
+    /// <param name="hash">The hash of the pod that was built from the earlier settings.</param>
+    /// <param name="settings">The earlier settings, as JSON.</param>
     private static PodTemplate? Describe(ClusterLayout layout, string hash, string settings, PodTemplate wanted)
     {
         if (layout.WithTemplate(settings) is not { } earlier)
@@ -115,6 +125,10 @@ internal static class PodTemplates
         return VersionSteps.Parse(dataVersion) is { } ofData && VersionSteps.IsLater(ofData, ofImage);
     }
 
+    /// <summary>Returns the memory limit in bytes that a member's pod gets with these settings; the largest possible
+    /// number if the pod gets no limit.</summary>
+    /// <param name="hasDefaultMemory">Whether this cluster's members get the operator's default limit if the spec sets
+    /// neither a memory limit nor a memory request.</param>
     private static long MemoryLimitOf(ClusterLayout layout, bool hasDefaultMemory)
     {
         V1ResourceRequirements? resources = layout.Spec.Resources;
@@ -125,9 +139,10 @@ internal static class PodTemplates
         return getsDefault ? StoreSizing.DefaultMemoryMebibytes(layout.QuotaBytes) << 20 : long.MaxValue;
     }
 
-    /// <summary>Returns a text that is equal for two templates if their members admit the same tokens and certificates.
-    /// The text has the flags that control access, and the Secrets or ConfigMaps from which the files in those flags
-    /// come.</summary>
+    /// <summary>Returns a text that is equal for two sets of pod settings if their members accept the same tokens and
+    /// certificates. The text has the flags that control access, and the Secrets or ConfigMaps from which the files in
+    /// those flags come.</summary>
+    /// <param name="variant">The cluster's layout with the pod settings to describe.</param>
     private static string AccessOf(ClusterLayout variant)
     {
         V1PodSpec pod = MemberPod.Build(variant, "member", PodStart.Resume, "", isServing: false).Spec;

@@ -10,6 +10,8 @@ namespace Kv.Operator.Clusters.Observing.Readers;
 /// </summary>
 public static class RecordConverter
 {
+    /// <summary>Reads the record from a KvCluster's status. The record holds what the operator has decided earlier and
+    /// cannot observe again, such as the list of members and the progress of a restore.</summary>
     public static ClusterRecord Read(KvClusterStatus status) => new()
     {
         ClusterId = ParseId(status.ClusterId),
@@ -31,7 +33,9 @@ public static class RecordConverter
         Members = [.. (status.Members ?? []).Select(Read)],
     };
 
-    /// <summary>Copies the record into a status, preserving the other fields of each member entry.</summary>
+    /// <summary>Copies the record (the operator's decisions that it cannot observe again, such as the list of members
+    /// and the progress of a restore) into a KvCluster's status. The other fields of each member's entry stay as they
+    /// are.</summary>
     public static void Write(ClusterRecord record, KvClusterStatus status)
     {
         status.ClusterId = OmitZeroId(record.ClusterId);
@@ -64,6 +68,8 @@ public static class RecordConverter
     public static DateTimeOffset? ToTime(DateTime? time) =>
         time is { } given ? new DateTimeOffset(DateTime.SpecifyKind(given, DateTimeKind.Utc)) : null;
 
+    /// <summary>Converts status.recovery, the progress of a restore that replaces the cluster's data, to the planner's
+    /// model. Returns null if no such restore is in progress.</summary>
     private static RecoveryRecord? Read(KvRecoveryStatus? line)
     {
         if (line?.Request is null)
@@ -83,8 +89,9 @@ public static class RecordConverter
         };
     }
 
-    /// <summary>Returns where a recovery takes its data from. Earlier operators recorded no source, so for their
-    /// recoveries the source follows from the other fields.</summary>
+    /// <summary>Returns where a restore in progress takes its data from, such as a surviving member, a snapshot, or the
+    /// continuous backup of the log (the archive). Earlier operators did not store that in the status, so for their
+    /// restores it follows from the other fields.</summary>
     private static RecoverySource SourceOf(KvRecoveryStatus line)
     {
         if (Enum.TryParse(line.Source, out RecoverySource source))
@@ -94,8 +101,11 @@ public static class RecordConverter
         return line.Snapshot is null ? RecoverySource.Archive : RecoverySource.Snapshot;
     }
 
+    /// <summary>Converts the progress of a restore that replaces the cluster's data to status.recovery.</summary>
     private static KvRecoveryStatus Write(RecoveryRecord recovery)
     {
+        // The restored cluster starts from one member's volume. The status names that member in the field survivor if
+        // it is a surviving member of the old cluster, and otherwise in the field member.
         bool isFromSurvivor = recovery.Source == RecoverySource.Survivor;
         return new KvRecoveryStatus
         {
@@ -115,6 +125,8 @@ public static class RecordConverter
         };
     }
 
+    /// <summary>Converts status.lastRecovery, the outcome of the last restore that has ended, to the planner's model.
+    /// Returns null if the status has no such entry.</summary>
     private static PastRecovery? Read(KvPastRecoveryStatus? line)
     {
         if (line is null)
@@ -130,6 +142,7 @@ public static class RecordConverter
         };
     }
 
+    /// <summary>Converts the outcome of the last restore that has ended to status.lastRecovery.</summary>
     private static KvPastRecoveryStatus Write(PastRecovery last) => new()
     {
         Request = last.Request,
@@ -142,6 +155,8 @@ public static class RecordConverter
         EndedAt = last.EndedAt.UtcDateTime,
     };
 
+    /// <summary>Converts status.hibernation, the progress of stopping or waking all members on purpose, to the
+    /// planner's model. Returns null if that entry is missing or names an unknown step.</summary>
     private static HibernationRecord? Read(KvHibernationStatus? line)
     {
         if (line is null || !Enum.TryParse(line.Step, out HibernationStep step))
@@ -149,6 +164,7 @@ public static class RecordConverter
         return new HibernationRecord(step, OrEpoch(line.Since), OrEmpty(line.Snapshot));
     }
 
+    /// <summary>Converts the progress of stopping or waking all members on purpose to status.hibernation.</summary>
     private static KvHibernationStatus Write(HibernationRecord hibernation) => new()
     {
         Step = hibernation.Step.ToString(),
@@ -156,6 +172,8 @@ public static class RecordConverter
         Snapshot = OmitEmpty(hibernation.Snapshot),
     };
 
+    /// <summary>Converts status.upgradeSnapshot, the progress of the backup that precedes an upgrade, to the planner's
+    /// model. Returns null if that entry is missing or names no image from which the upgrade starts.</summary>
     private static UpgradeSnapshot? Read(KvUpgradeSnapshotStatus? line)
     {
         if (line?.From is null)
@@ -166,6 +184,7 @@ public static class RecordConverter
         };
     }
 
+    /// <summary>Converts the progress of the backup that precedes an upgrade to status.upgradeSnapshot.</summary>
     private static KvUpgradeSnapshotStatus Write(UpgradeSnapshot snapshot) => new()
     {
         From = snapshot.From,
@@ -175,6 +194,8 @@ public static class RecordConverter
         Step = snapshot.Step.ToString(),
     };
 
+    /// <summary>Converts status.failedRollout, which describes new pod settings that have not worked, to the planner's
+    /// model. Returns null if the status has no such entry.</summary>
     private static FailedRollout? Read(KvFailedRolloutStatus? line)
     {
         if (line is null)
@@ -188,6 +209,7 @@ public static class RecordConverter
         };
     }
 
+    /// <summary>Converts the description of new pod settings that have not worked to status.failedRollout.</summary>
     private static KvFailedRolloutStatus Write(FailedRollout failed) => new()
     {
         Template = failed.Template,
@@ -199,6 +221,9 @@ public static class RecordConverter
         Confirmed = OmitFalse(failed.IsConfirmed),
     };
 
+    /// <summary>Reads the operator's decisions and timers for one member from its entry in status.members. The seed is
+    /// the member that forms the cluster. RolledTo is the hash of the pod settings that a rollout has given to the
+    /// member, and Served is the hash of the settings with which the member last worked.</summary>
     private static MemberRecord Read(KvMemberStatus line) => new(line.Name, SerialOf(line.Name))
     {
         Phase = ParseEnum(line.Phase, MemberPhase.Joining),
@@ -215,6 +240,10 @@ public static class RecordConverter
         Reason = OrEmpty(line.Reason),
     };
 
+    /// <summary>Writes the operator's decisions and timers for one member into its entry of status.members, and returns
+    /// that entry.</summary>
+    /// <param name="before">The existing entries. The member's entry among them is changed in place, so that its other
+    /// fields, such as the member's health, are kept. If the member has no entry, a new one is created.</param>
     private static KvMemberStatus Write(MemberRecord member, IEnumerable<KvMemberStatus> before)
     {
         KvMemberStatus line = before.FirstOrDefault(line => line.Name == member.Name)

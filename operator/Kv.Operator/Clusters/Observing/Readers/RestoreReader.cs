@@ -16,6 +16,8 @@ internal static class RestoreReader
     public static bool IsCommitted(V1KvRestore restore) => restore.Status.ObservedUid == restore.Uid() &&
         restore is { Spec.From.Standby: not null, Status.Phase: RestorePhase.Switching };
 
+    /// <summary>Whether the user has approved a restore by copying the ID of its plan into spec.confirm. A status that
+    /// a backup tool has copied from another KvRestore does not count.</summary>
     public static bool IsConfirmed(V1KvRestore restore) =>
         restore.Status is { Plan.Id: { } id } && restore.Spec.Confirm == id &&
         restore.Status.ObservedUid == restore.Uid();
@@ -53,6 +55,8 @@ internal static class RestoreReader
         return isListed || status?.Recovery?.Request == request.Text || status?.LastRecovery?.Request == request.Text;
     }
 
+    /// <summary>Returns where a KvRestore takes its data from: a surviving member, a snapshot, the continuous backup of
+    /// the log (the archive), a standby's volume, or the old volumes that an earlier restore has kept.</summary>
     public static RecoverySource SourceOf(V1KvRestore restore) => restore.Spec.From switch
     {
         { Survivor: not null } => RecoverySource.Survivor,
@@ -86,6 +90,9 @@ internal static class RestoreReader
     {
         KvRestoreBasis basis = restore.Status.Basis!;
         string request = RequestOf(restore)?.Text ?? $"kvr/{restore.Name()}";
+
+        // This value becomes the cluster's status.recovery when the restore begins. Seal matters only if a standby
+        // takes over from another site, and is the ID of the ban on writes at that site.
         var recovery = new RecoveryRecord(request, basis.Recovery ?? 0)
         {
             Source = SourceOf(restore),
@@ -95,6 +102,9 @@ internal static class RestoreReader
             Seal = SealRequest.IdOf(restore),
             NewRevision = basis.NewRevision ?? 0,
         };
+
+        // MayGoBack means that the restored cluster may begin at a lower revision than clients have seen. The plan of a
+        // standby's promotion that can no longer be called off (is committed) does not expire.
         return new ObservedRestore(recovery, RecordConverter.ParseId(basis.ClusterId))
         {
             QuorumLostSince = RecordConverter.ToTime(basis.QuorumLostSince),
@@ -105,12 +115,20 @@ internal static class RestoreReader
         };
     }
 
+    /// <summary>Describes the KvCluster's recover annotation, by which a user asks for a restore, for the planner.
+    /// Returns null if the annotation is not set.</summary>
     public static AnnotatedRequest? RequestOf(ClusterLayout layout)
     {
         if (layout.RecoveryRequest is not { } request)
             return null;
         KvRecoverRequestStatus? status = layout.Cluster.Status?.RecoverRequest;
+
+        // The controller for restores notes in the status which value of the annotation it has examined, and the
+        // result.
         bool isExamined = status?.Value == request.Text;
+
+        // A harmless request is a dry run or has already been handled, and so does not keep the cluster from being
+        // Ready.
         return new AnnotatedRequest(request.Text)
         {
             Problem = isExamined ? status!.Problem : null,

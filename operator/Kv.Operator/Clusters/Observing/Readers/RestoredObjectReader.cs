@@ -15,6 +15,8 @@ internal static class RestoredObjectReader
     /// cluster wrote its data.</summary>
     private const ulong UnknownCluster = ulong.MaxValue;
 
+    /// <summary>Adds whether a pod comes from an earlier KvCluster of the same name, and whether a backup tool is still
+    /// filling its volume. Also adds the results of the containers that inspect or convert a copied volume.</summary>
     public static ObservedPod Add(ObservedPod read, V1Pod pod, ClusterLayout layout) => read with
     {
         IsLeftOver = !read.IsOurs && layout.IsNamedIn(pod) && pod.GetLabel(Names.Member) == pod.Name(),
@@ -23,6 +25,11 @@ internal static class RestoredObjectReader
         Inspection = InspectionPod.Read(pod, layout),
     };
 
+    /// <summary>Decides whether a claim's data was written on this very volume, or was copied here, for example by
+    /// Velero or from a volume snapshot. The planner must know that, because a copy may lack writes that its member has
+    /// acknowledged, and may come from a cluster that still runs.</summary>
+    /// <param name="read">The claim as it was converted from its own labels and annotations.</param>
+    /// <returns>That value, with the origin of its data and with its ownership corrected.</returns>
     public static ObservedVolume Add(ObservedVolume read, V1PersistentVolumeClaim claim, ClusterLayout layout)
     {
         // A claim without a member's name is not this cluster's, even if it was cloned with the labels and annotations
@@ -30,6 +37,8 @@ internal static class RestoredObjectReader
         if (!layout.IsMemberClaim(claim.Name()))
             return read with { IsOurs = false, IsLeftOver = false };
 
+        // MarkedFor is the ID of the cluster whose data the claim holds, or 0 if that is not noted yet. Until it is
+        // noted, a copy from which a new cluster starts names the ID of its original cluster in CopyOf.
         ulong copyOf = read.MarkedFor == 0 ? RecordConverter.ParseId(claim.GetAnnotation(Names.CopyOf)) : 0;
         long revision = long.TryParse(claim.GetAnnotation(Names.CopiedRevision), out long copied) ? copied : 0;
         read = read with { CopyOf = copyOf, CopiedRevision = revision };
@@ -47,6 +56,9 @@ internal static class RestoredObjectReader
         bool isAtHome = home?.HasSameStorage(here, mayReuseNames: isFromVelero) == true;
         if (!read.IsOurs && layout.Spec.Storage.ResumeFrom == StorageSpec.Copy && !isAtHome)
             return AsCopy(read) with { MarkedFor = UnknownCluster };
+
+        // Without that annotation, the origin is unknown only for data that an earlier KvCluster has left behind, and
+        // whose cluster ID does not prove that it was written here.
         if (home is null)
         {
             bool isKnown = !read.IsLeftOver || read.MarkedFor == 0 || WasFormedHere(read, claim, layout);
@@ -57,6 +69,8 @@ internal static class RestoredObjectReader
             };
         }
 
+        // A claim with another UID than its annotation names was created again by a backup tool. If spec.bootstrap is
+        // also the same as then, a new cluster should resume from the claim instead of bootstrapping again.
         read = read with
         {
             IsRestoredWithSpec = !read.IsRetained && home.Uid != here.Uid && home.Bootstrap == here.Bootstrap,

@@ -7,8 +7,8 @@ namespace Kv.Operator.Clusters.Observing.Readers;
 /// update.</summary>
 internal static class RolloutWindows
 {
-    /// <summary>Returns when the next rollout window opens; null if a window is open now, or if the spec has no
-    /// windows.</summary>
+    /// <summary>Returns when the next of spec.rolloutWindows opens. Those windows are the recurring periods in which
+    /// the operator may restart members. Returns null if a window is open now, or if the spec has no windows.</summary>
     /// <exception cref="FormatException">A window is invalid.</exception>
     public static DateTimeOffset? NextOpening(KvClusterSpec spec, DateTimeOffset now)
     {
@@ -19,6 +19,8 @@ internal static class RolloutWindows
         return first > now ? first : null;
     }
 
+    /// <summary>Returns the message for the status if a schedule, time zone or duration in spec.rolloutWindows is
+    /// invalid; otherwise null.</summary>
     public static string? ProblemOf(KvClusterSpec spec)
     {
         try

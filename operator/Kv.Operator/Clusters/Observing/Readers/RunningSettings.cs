@@ -14,6 +14,8 @@ internal static class RunningSettings
 {
     private const string QuotaFlag = "--quota-backend-bytes=";
 
+    /// <summary>Reconstructs from a member's pod the fields of the spec with which that pod was built, and returns them
+    /// as JSON. The operator needs them to return to those settings if the status does not store them.</summary>
     public static string Of(V1Pod pod, ClusterLayout layout)
     {
         V1Container node = pod.Spec.Containers.First(each => each.Name == MemberPod.Container);
@@ -30,13 +32,16 @@ internal static class RunningSettings
             Scheduling = SchedulingOf(pod.Spec, layout.Spec.Scheduling ?? new SchedulingSpec()),
             PodMetadata = new PodMetadataSpec
             {
-                Labels = Named(pod.Metadata.Labels, layout.Spec.PodMetadata?.Labels),
-                Annotations = Named(pod.Metadata.Annotations, layout.Spec.PodMetadata?.Annotations),
+                Labels = AlsoInSpec(pod.Metadata.Labels, layout.Spec.PodMetadata?.Labels),
+                Annotations = AlsoInSpec(pod.Metadata.Annotations, layout.Spec.PodMetadata?.Annotations),
             },
             Pod = ExtrasOf(pod.Spec, node, layout.Spec.Pod),
         });
     }
 
+    /// <summary>Reconstructs the spec.scheduling with which a member's pod was built.</summary>
+    /// <param name="present">The present spec.scheduling. It supplies the zone spread, and shows whether the pod's
+    /// affinity is the user's own or one that the operator has generated.</param>
     private static SchedulingSpec SchedulingOf(V1PodSpec pod, SchedulingSpec present)
     {
         bool needsOwnNode = pod.Affinity?.PodAntiAffinity?.RequiredDuringSchedulingIgnoredDuringExecution is not null;
@@ -57,10 +62,13 @@ internal static class RunningSettings
     /// options, compaction and JWTs, are not reconstructed. Their flags go into spec.pod.flags instead.</summary>
     private static PodSpec ExtrasOf(V1PodSpec pod, V1Container node, PodSpec? present)
     {
-        V1Container[] sidecars = Named(pod.Containers, present?.Containers);
-        V1Container[] steps = Named(pod.InitContainers, present?.InitContainers);
+        V1Container[] sidecars = AlsoInSpec(pod.Containers, present?.Containers);
+        V1Container[] steps = AlsoInSpec(pod.InitContainers, present?.InitContainers);
         string[] mounted =
             [.. sidecars.Concat(steps).Append(node).SelectMany(each => each.VolumeMounts ?? []).Select(at => at.Name)];
+
+        // The volumes that the operator adds by itself are left out, except for the one with the JWT key, because
+        // spec.auth.jwt is not reconstructed.
         static bool IsExtra(string volume) => volume == MemberPod.JwtVolume || !Reserved.Volumes.Contains(volume);
         return new PodSpec
         {
@@ -75,10 +83,10 @@ internal static class RunningSettings
         };
     }
 
-    private static V1Container[] Named(IList<V1Container>? found, IList<JsonElement>? given) =>
+    private static V1Container[] AlsoInSpec(IList<V1Container>? found, IList<JsonElement>? given) =>
         [.. (found ?? []).IntersectBy(PodExtras.Read<V1Container>(given).Select(each => each.Name), each => each.Name)];
 
-    private static Dictionary<string, string>? Named(
+    private static Dictionary<string, string>? AlsoInSpec(
         IDictionary<string, string>? found, IDictionary<string, string>? given) =>
         given is null ? null : found?.Where(each => given.ContainsKey(each.Key)).ToDictionary();
 

@@ -15,13 +15,16 @@ namespace Kv.Operator.Clusters.Observing.Readers;
 /// that the claim and the Secrets for reading it exist.</summary>
 public sealed class SnapshotFinder(IKubernetesClient client)
 {
-    /// <summary>Finds the snapshot or archive from which a cluster that has not formed yet restores its data.
-    /// </summary>
+    /// <summary>Finds the backup from which the first member of a cluster that has not formed yet restores its data,
+    /// and chooses the revision at which that cluster begins. The backup is a snapshot, or an archive (the continuous
+    /// backup of a cluster's log).</summary>
     /// <returns>Either the source, or the problem that makes it unusable. Both are null if the cluster restores
     /// nothing.</returns>
     public async Task<(RestoreSource? Source, string? Problem)> FindAsync(
         ClusterLayout layout, ClusterRecord record, DateTimeOffset now, CancellationToken cancellationToken)
     {
+        // Recovery is a restore that replaces an existing cluster's data. If it names a member, that member's volume
+        // already has the data. Without a recovery, spec.bootstrap names the backup.
         if (record.ClusterId != 0 || record.Recovery is { Member.Length: > 0 })
             return (null, null);
         (RestoreSource? source, string? problem) = await (record.Recovery switch
@@ -66,6 +69,10 @@ public sealed class SnapshotFinder(IKubernetesClient client)
         return await CheckAsync(layout, source, cancellationToken);
     }
 
+    /// <summary>Returns where and how to read the file of a KvSnapshot for a restore, or the problem that prevents such
+    /// a restore, as a message for the status.</summary>
+    /// <param name="name">The name of the KvSnapshot, in the cluster's namespace.</param>
+    /// <param name="bump">The amount by which the restore raises the snapshot's revision.</param>
     public async Task<(RestoreSource? Source, string? Problem)> FindAsync(
         ClusterLayout layout, string name, long bump, CancellationToken cancellationToken)
     {
@@ -78,6 +85,7 @@ public sealed class SnapshotFinder(IKubernetesClient client)
             return (null, $"The KvSnapshot {name} cannot be restored because it is not Done (phase: {phase}).");
         }
 
+        // The bucket's credentials may have been replaced since the snapshot was taken.
         snapshot = await BucketCredentials.RenewAsync(client, snapshot, layout.Spec, cancellationToken);
         return SourceOf(snapshot, bump) is { } source
             ? await CheckAsync(layout, source, cancellationToken)
@@ -96,11 +104,16 @@ public sealed class SnapshotFinder(IKubernetesClient client)
         return moment;
     }
 
+    /// <summary>Returns where and how to read the backup that spec.bootstrap.fromSnapshot names for a new cluster, or
+    /// the problem that makes that backup unusable. Both are null if the spec names no backup.</summary>
     private async Task<(RestoreSource? Source, string? Problem)> FindForBootstrapAsync(
         ClusterLayout layout, CancellationToken cancellationToken)
     {
         if (layout.Spec.Bootstrap?.FromSnapshot is not { } desired)
             return (null, null);
+
+        // The spec can name a KvSnapshot, the newest snapshot in a folder, a moment in the continuous backup of a
+        // cluster's log (the archive), or the location of a file.
         if (desired.Name is { } name)
             return await FindAsync(layout, name, desired.BumpRevision, cancellationToken);
         if (desired.Newest is { } newest)
@@ -112,6 +125,10 @@ public sealed class SnapshotFinder(IKubernetesClient client)
             : (null, "spec.bootstrap.fromSnapshot must set name, location or newest, or archive.");
     }
 
+    /// <summary>Checks that the claim and the Secrets which are needed to read a backup exist, so that a missing one is
+    /// reported before a pod tries to restore that backup.</summary>
+    /// <returns>Either the backup's source, with the Secret for decrypting it if one is needed, or the
+    /// problem.</returns>
     private async Task<(RestoreSource? Source, string? Problem)> CheckAsync(
         ClusterLayout layout, RestoreSource source, CancellationToken cancellationToken)
     {
@@ -132,11 +149,16 @@ public sealed class SnapshotFinder(IKubernetesClient client)
         return await AddIdentityAsync(layout, source, cancellationToken);
     }
 
+    /// <summary>Adds to a backup's source the name of the Secret with the private key (the identity) that decrypts the
+    /// backup. Returns a problem instead if the backup is known to be encrypted and that key is missing.</summary>
     private async Task<(RestoreSource? Source, string? Problem)> AddIdentityAsync(
         ClusterLayout layout, RestoreSource source, CancellationToken cancellationToken)
     {
         string? given = layout.Spec.Bootstrap?.FromSnapshot?.IdentitySecret;
         string name = source.IdentitySecret ?? layout.IdentitySecret;
+
+        // A backup that is not known to be encrypted may still be, because a folder's files are not known yet. The
+        // Secret is therefore passed on, unchecked, for a folder and whenever the user has named a Secret.
         if (!source.IsEncrypted)
             return (source.IsFolder || given is not null ? source with { IdentitySecret = name } : source, null);
         V1Secret? secret = await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken);
@@ -152,6 +174,8 @@ public sealed class SnapshotFinder(IKubernetesClient client)
         return new RestoreSource(VolumePreparation.UrlOf(access, StoreAccess.KeyOf(location)), access, bump);
     }
 
+    /// <summary>Returns where and how to read the folder from which a restore picks the newest snapshot.</summary>
+    /// <param name="bump">The amount by which the restore raises the snapshot's revision.</param>
     private static RestoreSource SourceOf(NewestSnapshot newest, ClusterLayout layout, long bump)
     {
         var access = StoreAccess.Of(newest.Destination);
@@ -159,6 +183,10 @@ public sealed class SnapshotFinder(IKubernetesClient client)
         return new RestoreSource(url, access, bump) { ClusterId = newest.ClusterId };
     }
 
+    /// <summary>Returns where and how to read an archive (the continuous backup of a cluster's log), and up to which
+    /// point a restore replays it. The archive is that of a cluster with this name and namespace, unless the moment
+    /// names another cluster.</summary>
+    /// <param name="bump">The amount by which the restore raises the revision of the restored data.</param>
     private static RestoreSource SourceOf(ArchiveMoment moment, ClusterLayout layout, long bump)
     {
         var access = StoreAccess.Of(moment.Destination);

@@ -38,6 +38,8 @@ internal static class SpecValidation
         yield return RolloutWindows.ProblemOf(spec);
     }
 
+    /// <summary>Returns the message for the status if a field of the spec is set, but is not a size of at least one
+    /// byte that fits into 64 bits; otherwise null.</summary>
     private static string? ProblemOfQuantity(string field, string? text)
     {
         if (text is null)
@@ -59,6 +61,8 @@ internal static class SpecValidation
             : null;
     }
 
+    /// <summary>Returns the message for the status if spec.scheduling.affinity, which is free-form JSON, cannot be read
+    /// as a Kubernetes affinity; otherwise null.</summary>
     private static string? ProblemOfAffinity(ClusterLayout layout)
     {
         try
@@ -72,6 +76,8 @@ internal static class SpecValidation
         }
     }
 
+    /// <summary>Checks the endpoints of the running etcd cluster that the operator is to take over. Returns the message
+    /// for the status if there are none, or if one is not an HTTP or HTTPS URL; otherwise null.</summary>
     private static string? ProblemOfSource(EtcdSource? source)
     {
         if (source is null)
@@ -85,6 +91,8 @@ internal static class SpecValidation
             : $"spec.bootstrap.fromEtcd.endpoints contains '{wrong}'. Use a URL such as http://10.0.0.7:2379.";
     }
 
+    /// <summary>Returns the message for the status if a port's certificate issuer lacks the Secret or the cert-manager
+    /// issuer that it needs; otherwise null.</summary>
     private static string? ProblemOfTls(TlsSpec? tls)
     {
         if (tls?.Client is { Issuer: CertificateIssuer.Secret, SecretName: null })

@@ -14,14 +14,17 @@ public sealed class StartDelays
 
     /// <summary>How long a pod may take to start before the operator reads its events to find out why it has not. A
     /// normal start takes less time. This is also the interval between two queries for the pod's events.</summary>
-    private static readonly TimeSpan Usual = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan UsualStartTime = TimeSpan.FromSeconds(10);
 
     /// <summary>A pod that has not started after this time counts as stuck, even if the kubelet has reported no
     /// warning.</summary>
-    private static readonly TimeSpan Stuck = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan StuckAfter = TimeSpan.FromMinutes(2);
 
     private readonly List<(string Pod, string? Text, DateTimeOffset At)> _warnings = [];
 
+    /// <summary>Returns a member's pod with a text that says why the kubelet has not started it yet. After a warning
+    /// from the kubelet, or after a long wait, the pod is also marked as not starting. A pod that has started, is
+    /// terminating or already has a known problem is returned unchanged.</summary>
     public async Task<ObservedPod> ExplainAsync(
         ObservedPod observed,
         V1Pod pod,
@@ -29,12 +32,13 @@ public sealed class StartDelays
         DateTimeOffset now,
         CancellationToken cancellationToken)
     {
-        _warnings.RemoveAll(each => now - each.At >= Usual);
+        // Each pod's last warning event is cached for a short time, so that not every reconcile pass lists events.
+        _warnings.RemoveAll(each => now - each.At >= UsualStartTime);
         if (observed is not { AwaitsStart: true, IsTerminating: false, Problem: PodProblem.None })
             return observed;
-        string? unpulled = PullError.Of(pod) is { } error ? Shorten(error) : null;
-        if (now - observed.CreatedAt < Usual)
-            return observed with { ProblemText = unpulled ?? "" };
+        string? pullError = PullError.Of(pod) is { } error ? Shorten(error) : null;
+        if (now - observed.CreatedAt < UsualStartTime)
+            return observed with { ProblemText = pullError ?? "" };
 
         if (!_warnings.Exists(each => each.Pod == observed.Uid))
             _warnings.Add((observed.Uid, await LastWarningAsync(pod, client, cancellationToken), now));
@@ -46,8 +50,8 @@ public sealed class StartDelays
         if (step is { State.Running: not null } && !PodProblems.IsNativeSidecar(pod, step))
             return observed with { ProblemText = $"its init container {step.Name} has not finished" };
 
-        string state = unpulled ?? StateOf(pod, step);
-        bool isStuck = warning is not null || now - observed.CreatedAt >= Stuck;
+        string state = pullError ?? StateOf(pod, step);
+        bool isStuck = warning is not null || now - observed.CreatedAt >= StuckAfter;
         return observed with
         {
             Problem = isStuck ? PodProblem.NotStarting : PodProblem.None,
@@ -60,6 +64,8 @@ public sealed class StartDelays
     private static bool HoldsUpStart(V1Pod pod, V1ContainerStatus init) =>
         PodProblems.IsNativeSidecar(pod, init) ? init.Started != true : init.State?.Terminated is null;
 
+    /// <summary>Returns a clause for the status that says what a pod which has not started is waiting for.</summary>
+    /// <param name="step">The init container that holds up the start; null if there is none.</param>
     private static string StateOf(V1Pod pod, V1ContainerStatus? step)
     {
         V1ContainerStatus? container =
@@ -75,6 +81,8 @@ public sealed class StartDelays
         };
     }
 
+    /// <summary>Returns the reason and message of a pod's latest warning event, other than a failure to schedule it.
+    /// Returns null if there is no such event, or if the events cannot be listed.</summary>
     private static async Task<string?> LastWarningAsync(
         V1Pod pod, IKubernetesClient client, CancellationToken cancellationToken)
     {

@@ -39,7 +39,9 @@ internal sealed class CatchUpWatch
 
     public bool FailsToReceive => _failures >= FailuresMax;
 
-    /// <summary>Compares a new sample of the member's metrics with the last sample, and notes any progress.</summary>
+    /// <summary>Compares a new sample of a member's metrics with the last sample, and notes whether the member is
+    /// catching up with the leader. Progress is either receiving more of the leader's snapshot, or being fewer log
+    /// entries behind than before.</summary>
     /// <param name="furthest">The highest Raft index of any member.</param>
     public void Add(CatchUpMetrics sample, long furthest, DateTimeOffset now)
     {
@@ -51,12 +53,17 @@ internal sealed class CatchUpWatch
         CountAttempts(
             ended: failures + completed,
             bytes: Math.Max(0, (sample.SnapshotBytes - last.SnapshotBytes) ?? 0));
+
+        // A busy member is receiving or loading a snapshot.
         if (sample.IsBusy || failures > 0)
             _receivingSince ??= now;
         if (_attempts >= AttemptsMax)
             return;
 
         long lag = furthest - sample.AppliedIndex;
+
+        // A release that does not count the snapshot's bytes only says that it is busy, which counts for a limited
+        // time.
         bool isReceiving = sample.SnapshotBytes is { } bytes
             ? bytes > (last.SnapshotBytes ?? 0)
             : sample.IsBusy && now - _receivingSince < UncountedMax;

@@ -12,8 +12,9 @@ public sealed class ClientNames
 
     private Dictionary<string, string> _names = [];
 
-    /// <summary>Returns the clients that the members have recently seen, each named by its address and, if known, its
-    /// pod.</summary>
+    /// <summary>Returns the clients that the members have recently seen, so that the status can name those that a
+    /// change of TLS waits for. Each client is named by its address and, if known, its pod. Only a limited number of
+    /// clients with TLS, and of clients without TLS, is returned.</summary>
     /// <param name="within">Clients that no member has seen within this time are left out.</param>
     public async Task<IReadOnlyList<PortUser>> ReadAsync(
         IKubernetesClient client,
@@ -31,6 +32,8 @@ public sealed class ClientNames
         Dictionary<string, string> names = [];
         foreach (string address in users.Select(user => user.Name).Distinct())
         {
+            // A name from the last call is reused. Otherwise the pod is looked up in all namespaces, or in the
+            // cluster's own namespace if the operator may not do that.
             names[address] = _names.GetValueOrDefault(address)
                 ?? await FindAsync(client, null, address, cancellationToken)
                 ?? await FindAsync(client, @namespace, address, cancellationToken)

@@ -48,6 +48,8 @@ public sealed class ClusterHistory
             (later, earlier) => new AnswerPair(later, earlier)),
     ];
 
+    /// <summary>Returns how fast the store's revision has grown between the members' earlier and present answers; null
+    /// if no member has answered both times.</summary>
     private static double? WritesPerSecond(AnswerPair[] pairs, TimeSpan elapsed)
     {
         if (pairs.Length == 0)

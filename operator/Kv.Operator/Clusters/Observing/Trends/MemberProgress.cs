@@ -12,7 +12,7 @@ public sealed class MemberProgress
 {
     /// <summary>A pod that is still not ready at this age is asked for its progress in starting or catching up. A
     /// normal start takes less time.</summary>
-    private static readonly TimeSpan Usual = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan UsualStartTime = TimeSpan.FromSeconds(10);
 
     /// <summary>How long a member that starts or catches up still counts as making progress after its last sign of
     /// progress. The time spans many passes, because a busy member misses some queries.</summary>
@@ -35,7 +35,7 @@ public sealed class MemberProgress
         {
             Watch watch = WatchOf(pod, observed);
             string? address = pods.FirstOrDefault(each => each.Uid() == pod.Uid)?.Status.PodIP;
-            bool isSlow = IsRunning(pod) && pod.ReadySince is null && observed.Now - pod.CreatedAt >= Usual;
+            bool isSlow = IsRunning(pod) && pod.ReadySince is null && observed.Now - pod.CreatedAt >= UsualStartTime;
             if (isSlow && !string.IsNullOrEmpty(address))
             {
                 Uri url = new UriBuilder("http", address, ClusterLayout.MetricsPort).Uri;
@@ -72,6 +72,10 @@ public sealed class MemberProgress
         return watch;
     }
 
+    /// <summary>Asks a member that is not ready how far it is with starting, and with catching up with the
+    /// leader.</summary>
+    /// <param name="watch">What is remembered about the member's progress. The answers are stored in it.</param>
+    /// <param name="port">The member's metrics port, which answers even before the client port is open.</param>
     private static async Task AskAsync(
         Watch watch, MemberEndpoint port, ObservedCluster observed, IMemberClient calls, CancellationToken token)
     {
@@ -88,6 +92,11 @@ public sealed class MemberProgress
             watch.CatchUp.Add(sample, observed.Answers.Max(answer => (long?)answer.RaftIndex) ?? 0, observed.Now);
     }
 
+    /// <summary>Returns a member's pod with what is known about the member's progress in starting or catching up:
+    /// whether it advances, what it is doing, or that its volume is too small for the leader's snapshot. The planner's
+    /// deadlines do not apply to a member that advances.</summary>
+    /// <param name="watch">What the member has reported about its progress in this and earlier reconcile
+    /// passes.</param>
     private static ObservedPod Explain(ObservedPod pod, Watch watch, ObservedCluster observed)
     {
         if (watch.CatchUp.FailsToReceive && !HasRoomForSnapshot(pod, watch, observed))
@@ -103,6 +112,8 @@ public sealed class MemberProgress
         bool isAnswerRecent = observed.Now - watch.AnsweredAt < IdleMax;
         if (watch.Start is not { } start || !isAnswerRecent || pod.ReadySince is not null)
             return pod;
+
+        // A member is in the phase Waiting if its files are damaged and it cannot repair them yet.
         return pod with
         {
             IsAdvancing = pod.IsAdvancing || start.IsAdvancing,
@@ -111,6 +122,8 @@ public sealed class MemberProgress
         };
     }
 
+    /// <summary>Whether a member's volume can hold its present database, its log and a snapshot from the leader at the
+    /// same time. The snapshot's size is estimated from the largest database of the other members.</summary>
     private static bool HasRoomForSnapshot(ObservedPod pod, Watch watch, ObservedCluster observed)
     {
         long snapshot =

@@ -21,6 +21,8 @@ internal static class ProgressText
     public static string OfLag(long entries) =>
         $"it is up to {BitOperations.RoundUpToPowerOf2((ulong)entries)} entries behind";
 
+    /// <summary>Returns the end of a sentence that says how many bytes a member has processed, rounded down coarsely so
+    /// that the status rarely changes. The result is empty for a small amount.</summary>
     private static string SuffixOf(long bytes) => (bytes >> 20) switch
     {
         < 256 => "",
