@@ -16,6 +16,11 @@ internal sealed class AuthorityKeeper(IKubernetesClient client, IClusterObjects 
 {
     private const string MemoryKey = "authority owners";
 
+    /// <summary>Makes the cluster's claims additional owners of the Secrets with its CA and its generated passwords.
+    /// Kubernetes then keeps those Secrets for as long as the data exists, even after the KvCluster is
+    /// deleted.</summary>
+    /// <param name="reconcileState">The operator's memory between reconcile passes, in which this method notes its
+    /// work.</param>
     public async Task KeepAsync(
         ClusterLayout layout, ReconcileState reconcileState, CancellationToken cancellationToken)
     {
@@ -33,9 +38,9 @@ internal sealed class AuthorityKeeper(IKubernetesClient client, IClusterObjects 
         // The Secrets are read again only when this text changes. The text covers the claims, and the parts of the
         // status whose change may mean that a Secret was created again.
         KvClusterStatus? status = layout.Cluster.Status;
-        string state = $"{status?.AuthorityRotation} {status?.CertificatesExpireAt} {status?.Auth?.Enabled} " +
+        string fingerprint = $"{status?.AuthorityRotation} {status?.CertificatesExpireAt} {status?.Auth?.Enabled} " +
             string.Join(' ', claims.Select(claim => claim.Uid()));
-        if (claims.Length == 0 || reconcileState.Applied.GetValueOrDefault(MemoryKey) == state)
+        if (claims.Length == 0 || reconcileState.Applied.GetValueOrDefault(MemoryKey) == fingerprint)
             return;
         try
         {
@@ -43,15 +48,18 @@ internal sealed class AuthorityKeeper(IKubernetesClient client, IClusterObjects 
                 name, layout.Namespace, secret => SetOwners(secret, layout, claims), cancellationToken);
             foreach (string login in layout.IsAuthManaged ? GeneratedLogins.Secrets(layout) : [])
                 await KeepAsync(login);
+
+            // The work counts as done only if the CA's Secret exists or is not needed. Otherwise the next pass repeats
+            // it.
             if (!hasAuthority || await KeepAsync(layout.AuthoritySecret) is not null)
-                reconcileState.Applied[MemoryKey] = state;
+                reconcileState.Applied[MemoryKey] = fingerprint;
         }
         catch (KubernetesException exception) when (!exception.IsConflict)
         {
             // An admission policy or a broken webhook must not stop repairs, so the error is ignored. At worst, a
             // resumed cluster gets a new CA. A forbidden write is not repeated until the claims or the Secrets change.
             if (exception.IsForbidden)
-                reconcileState.Applied[MemoryKey] = state;
+                reconcileState.Applied[MemoryKey] = fingerprint;
         }
     }
 

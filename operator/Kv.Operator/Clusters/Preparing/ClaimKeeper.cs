@@ -18,6 +18,11 @@ internal sealed class ClaimKeeper(IKubernetesClient client)
 {
     private const string MemoryKey = "refused claim annotations";
 
+    /// <summary>Patches each of a cluster's claims that is out of date. A data claim gets the annotations that protect
+    /// it from Argo CD and say where its data was written. A claim for a write-ahead log gets the owner and the
+    /// retained label of its member's data claim, and the size in the spec.</summary>
+    /// <param name="state">The operator's memory between reconcile passes, in which this method notes forbidden
+    /// patches.</param>
     public async Task KeepAsync(
         IClusterObjects objects, ClusterLayout layout, ReconcileState state, CancellationToken cancellationToken)
     {
@@ -46,14 +51,19 @@ internal sealed class ClaimKeeper(IKubernetesClient client)
         }
     }
 
-    /// <summary>Returns a copy of a data claim with the annotations that it lacks; null if the claim needs no change.
-    /// </summary>
+    /// <summary>Returns a copy of a member's data claim with the annotations that it lacks: those that stop Argo CD
+    /// from deleting the claim, and the one that says where its data was written. Returns null if the claim needs no
+    /// change, is being deleted, or is not a member's.</summary>
     private static V1PersistentVolumeClaim? Annotate(ClusterLayout layout, V1PersistentVolumeClaim claim)
     {
         if (!layout.IsNamedIn(claim) || !layout.IsMemberClaim(claim.Name()) || claim.DeletionTimestamp() is not null)
             return null;
         ObservedVolume volume = ObservedStateReader.Read(claim, layout);
         var here = ClaimHome.Of(layout, claim);
+
+        // The annotation "home" names the claim and the volume in which the data was written, so that a later copy can
+        // be recognized. It is set only on a claim that holds a cluster's current data (MarkedFor is that cluster's
+        // ID), and whose data was not itself copied here.
         bool needsHome = volume is { IsOurs: true, IsStale: false, MarkedFor: not 0, Origin: VolumeOrigin.Here } &&
             ClaimHome.Read(claim) != here;
         if (!needsHome && MemberVolume.IsProtected(claim))

@@ -30,8 +30,12 @@ internal sealed class ClusterPreparer(
     private readonly AuthorityKeeper _authority = new(client, cached);
     private readonly SharedObjectsReconciler _sharedObjects = new(client);
 
+    /// <summary>Runs the first step of a reconcile pass. Decides which spec is in force, and creates or updates the
+    /// objects that the members depend on, such as certificates and Services.</summary>
     /// <param name="deletions">The watch that cleans up after deleted clusters without a finalizer; null if the
     /// operator always uses a finalizer for that cleanup.</param>
+    /// <returns>The spec in force with its desired state, the certificates for calls to the members, and any problem
+    /// with those objects.</returns>
     public async Task<Preparation> PrepareAsync(
         IClusterObjects objects,
         V1KvCluster cluster,
@@ -93,6 +97,9 @@ internal sealed class ClusterPreparer(
             client, cluster, changed => changed.Status = new() { ObservedUid = cluster.Uid() }, token);
     }
 
+    /// <summary>Creates or updates the objects that the members depend on: the claims' annotations, the certificates,
+    /// the Services, the PodDisruptionBudget and the NetworkPolicy. A refused object does not end the reconcile pass,
+    /// because the members may still need repairs.</summary>
     /// <returns>The given preparation, with the certificates for calls to the members, and the first problem that
     /// occurred while the certificates, Services and other objects were written.</returns>
     private async Task<Preparation> KeepObjectsAsync(
@@ -160,8 +167,10 @@ internal sealed class ClusterPreparer(
         }
     }
 
-    /// <summary>Runs a task, and returns the problem that stopped it. Returns null if the task has succeeded.
-    /// </summary>
+    /// <summary>Runs a task that reads or writes a cluster's certificates or Services, and turns an expected failure
+    /// into a problem for the status, so that the reconcile pass can go on.</summary>
+    /// <returns>An action that reports the problem or waits for a certificate; null if the task has
+    /// succeeded.</returns>
     private static async Task<ClusterAction?> FindProblemAsync(
         ClusterLayout layout, DesiredCluster desired, Func<Task> task)
     {

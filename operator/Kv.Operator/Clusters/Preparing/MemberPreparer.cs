@@ -17,6 +17,9 @@ namespace Kv.Operator.Clusters.Preparing;
 internal sealed class MemberPreparer(
     IKubernetesClient client, IMemberClient members, IClusterEvents events, TimeProvider clock)
 {
+    /// <summary>Does the work that needs the members' answers, but must precede the choice of an action. Sends the
+    /// members their quotas for key prefixes and whether they are preferred as the leader, and runs the Job that tries
+    /// a new image and new flags.</summary>
     /// <returns>The observation, with the result of the Job that tries a new image and new flags before a member gets
     /// them.</returns>
     public async Task<Observation> PrepareAsync(

@@ -12,15 +12,18 @@ namespace Kv.Operator.Clusters.Preparing;
 /// has the labels of a cluster of this name, but it names the UID of an earlier KvCluster and has no owner.</summary>
 internal sealed class RestoredObjectKeeper(IKubernetesClient client)
 {
+    /// <summary>Makes the KvCluster the owner of its Secrets, Services and other objects after a backup tool such as
+    /// Velero has restored them. They still name the UID of the original KvCluster, so the operator would otherwise
+    /// refuse to use them.</summary>
     /// <returns>The kinds and names of the adopted objects.</returns>
     public async Task<IReadOnlyList<string>> AdoptAsync(ClusterLayout layout, CancellationToken cancellationToken)
     {
-        string[] leaves =
+        string[] leafSecrets =
         [
             layout.PeerTlsSecret, layout.ClientTlsSecret, layout.UserTlsSecret,
             .. layout.Users.Select(layout.TlsSecretOf),
         ];
-        string[] secrets = [.. GeneratedLogins.Secrets(layout), .. leaves, layout.AuthoritySecret];
+        string[] secrets = [.. GeneratedLogins.Secrets(layout), .. leafSecrets, layout.AuthoritySecret];
         bool hasSecrets = layout.Tls is not null || layout.IsAuthManaged;
         bool hasCertificates = layout.Tls?.Client?.Issuer == CertificateIssuer.CertManager ||
             layout.Tls?.Peer?.Issuer == CertificateIssuer.CertManager;
@@ -30,7 +33,7 @@ internal sealed class RestoredObjectKeeper(IKubernetesClient client)
         return
         [
             .. await AdoptAsync<V1Secret>(layout, hasSecrets ? secrets : [], cancellationToken),
-            .. await AdoptAsync<V1Certificate>(layout, hasCertificates ? leaves : [], cancellationToken),
+            .. await AdoptAsync<V1Certificate>(layout, hasCertificates ? leafSecrets : [], cancellationToken),
             .. await AdoptAsync<V1PodDisruptionBudget>(layout, [layout.Name], cancellationToken),
             .. await AdoptAsync<V1NetworkPolicy>(layout, [layout.Name], cancellationToken),
             .. await AdoptAsync<V1Service>(layout, [layout.PeerService, layout.ClientService], cancellationToken),
@@ -44,6 +47,9 @@ internal sealed class RestoredObjectKeeper(IKubernetesClient client)
         entity.Metadata.OwnerReferences = [layout.Cluster.MakeOwnerReference()];
     }
 
+    /// <summary>Makes the KvCluster the owner of those of the named objects that a backup tool has restored from an
+    /// earlier KvCluster of the same name. Missing objects are skipped.</summary>
+    /// <returns>The kinds and names of the objects that were changed.</returns>
     private async Task<List<string>> AdoptAsync<TEntity>(
         ClusterLayout layout, string[] names, CancellationToken cancellationToken)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
@@ -61,6 +67,9 @@ internal sealed class RestoredObjectKeeper(IKubernetesClient client)
         return adopted;
     }
 
+    /// <summary>Makes the KvCluster the owner of an object that was created for an earlier KvCluster of the same name
+    /// and has no other owner. Only the given object is changed, and the caller saves it.</summary>
+    /// <returns>Whether the object was changed.</returns>
     private static bool TryAdopt(ClusterLayout layout, k8s.IKubernetesObject<V1ObjectMeta> entity)
     {
         bool isOfEarlierCluster = layout.IsNamedIn(entity) && entity.GetAnnotation(Names.ClusterUid) != layout.Uid;

@@ -18,6 +18,9 @@ namespace Kv.Operator.Clusters.Preparing;
 /// applied again only if its desired state has changed, or if a watch shows that it was deleted.</summary>
 public sealed class SharedObjectsReconciler(IKubernetesClient client)
 {
+    /// <summary>Creates, updates or deletes the objects that all members share, so that they match the spec: the
+    /// Services, the PodDisruptionBudget and the NetworkPolicy.</summary>
+    /// <param name="voters">The number of voting members, from which the PodDisruptionBudget is computed.</param>
     public async Task KeepAsync(
         IClusterObjects objects,
         ClusterLayout layout,
@@ -41,12 +44,15 @@ public sealed class SharedObjectsReconciler(IKubernetesClient client)
         Array.Find(failures, failure => failure is not null)?.Throw();
     }
 
+    /// <summary>Makes the Services in spec.clientService.aliases lead to the members, and remembers whether all of them
+    /// do. If an exception occurs, they count as not leading there.</summary>
     private async Task KeepAliasesAsync(ClusterLayout layout, ReconcileState state, CancellationToken cancellationToken)
     {
         state.AreAliasesKept = false;
         state.AreAliasesKept = await new ServiceAliases(client).KeepAsync(layout, state.Applied, cancellationToken);
     }
 
+    /// <summary>Applies the cluster's PodDisruptionBudget, or deletes it if the spec turns it off.</summary>
     private async Task KeepBudgetAsync(
         IClusterObjects objects,
         ClusterLayout layout,
@@ -55,11 +61,16 @@ public sealed class SharedObjectsReconciler(IKubernetesClient client)
         CancellationToken cancellationToken)
     {
         bool hasBudget = (layout.Spec.Disruption ?? new DisruptionSpec()).Enabled;
+
+        // A cluster's only member is pinned, which means that the budget forbids its eviction, if its data would be
+        // lost with its node.
         await state.LastMember.RefreshAsync(objects, client, layout, voters, cancellationToken);
         await ApplyOrDeleteAsync(
             SharedObjects.Budget(layout, voters, state.LastMember.IsPinned), hasBudget, state, cancellationToken);
     }
 
+    /// <summary>Awaits the write of an object, and returns its refusal instead of throwing it, so that the caller can
+    /// first write the other objects. Returns null if the write has succeeded.</summary>
     private static async Task<ExceptionDispatchInfo?> TryAsync(Task keeping)
     {
         try
@@ -90,6 +101,8 @@ public sealed class SharedObjectsReconciler(IKubernetesClient client)
             state.Applied.TryRemove(budget, out _);
     }
 
+    /// <summary>Applies an optional object of the cluster if the spec wants it. Otherwise deletes the existing object
+    /// of that name, provided that it belongs to this cluster.</summary>
     private async Task ApplyOrDeleteAsync<TEntity>(
         TEntity desired, bool isWanted, ReconcileState state, CancellationToken cancellationToken)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
@@ -100,6 +113,7 @@ public sealed class SharedObjectsReconciler(IKubernetesClient client)
             return;
         }
 
+        // Applied remembers the last write of each object. An empty value means that its deletion was already handled.
         string key = KeyOf<TEntity>(desired.Name());
         if (state.Applied.TryGetValue(key, out string? last) && last.Length == 0)
             return;
@@ -109,6 +123,8 @@ public sealed class SharedObjectsReconciler(IKubernetesClient client)
         state.Applied[key] = "";
     }
 
+    /// <summary>Writes an object of the cluster with server-side apply, unless this operator process has already
+    /// applied the same content. Throws if an object of that name exists but does not belong to this cluster.</summary>
     private async Task ApplyAsync<TEntity>(TEntity desired, ReconcileState state, CancellationToken cancellationToken)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {

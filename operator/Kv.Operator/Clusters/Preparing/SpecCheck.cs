@@ -14,6 +14,10 @@ namespace Kv.Operator.Clusters.Preparing;
 /// every pass.</summary>
 internal sealed class SpecCheck(IKubernetesClient client, OperatorDefaults defaults)
 {
+    /// <summary>Returns the spec that the operator acts on, and the desired state that follows from it. That is
+    /// normally the KvCluster's present spec. If that spec is invalid, the last valid settings from the status take its
+    /// place, so that the members are still repaired. Without usable earlier settings, the present spec is returned in
+    /// spite of its problem.</summary>
     public async Task<(ClusterLayout Layout, DesiredCluster Desired)> ReadAsync(
         V1KvCluster cluster, PlanTimeouts times, CancellationToken cancellationToken)
     {
@@ -28,9 +32,9 @@ internal sealed class SpecCheck(IKubernetesClient client, OperatorDefaults defau
             : (layout, desired);
     }
 
-    /// <summary>Creates a member's pod in a dry run if the spec has a template that the status does not know yet. Only
-    /// a pod that is invalid counts as a problem of the spec. A pod that a policy or a quota forbids may be allowed
-    /// later, so the rollout reports such a refusal instead.</summary>
+    /// <summary>Asks the API server in a dry run whether it accepts a member's pod, if the spec has pod settings (a
+    /// template) that the status does not list yet. Only a pod that is invalid counts as a problem of the spec. A pod
+    /// that a policy or a quota forbids may be allowed later, so the rollout reports such a refusal instead.</summary>
     /// <returns>The API server's error if the spec is invalid; otherwise null.</returns>
     private async Task<string?> TryPodAsync(
         ClusterLayout layout, DesiredCluster desired, CancellationToken cancellationToken)
@@ -52,9 +56,10 @@ internal sealed class SpecCheck(IKubernetesClient client, OperatorDefaults defau
         return wasRefused && !error.IsRefusal ? ApiRefusal.Describe(error) : null;
     }
 
-    /// <summary>Whether the new spec is the cause of an invalid pod. The spec is not the cause if the API server also
-    /// finds the pod of the latest known template invalid, for example because a policy misses the default memory
-    /// limit, which the trial pod lacks.</summary>
+    /// <summary>Whether the new spec is the reason why the API server has found a member's pod invalid in a dry run.
+    /// The spec is not the reason if a pod with the previous settings is invalid too. For example, a policy may demand
+    /// a memory limit, and the pod of a dry run lacks the operator's default limit.</summary>
+    /// <param name="latest">The newest pod settings that the status stores; null if it stores none.</param>
     private async Task<bool> IsCausedBySpecAsync(
         ClusterLayout layout, KvPodTemplate? latest, CancellationToken cancellationToken)
     {
@@ -64,6 +69,8 @@ internal sealed class SpecCheck(IKubernetesClient client, OperatorDefaults defau
         return error is not { IsInvalid: true };
     }
 
+    /// <summary>Creates a member's pod with the given settings in a dry run. Returns the API server's error, or null if
+    /// the API server would accept the pod.</summary>
     private async Task<KubernetesException?> DryRunAsync(ClusterLayout layout, CancellationToken cancellationToken)
     {
         try

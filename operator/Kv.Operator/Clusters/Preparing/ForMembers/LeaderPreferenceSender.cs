@@ -13,6 +13,9 @@ namespace Kv.Operator.Clusters.Preparing.ForMembers;
 /// never works against their elections.</summary>
 internal static class LeaderPreferenceSender
 {
+    /// <summary>Tells each member whether it runs in one of spec.preferredLeaderZones, if the member reports the
+    /// opposite. The members then move the leadership to a preferred member by themselves. Nothing is sent while the
+    /// cluster is paused.</summary>
     public static async Task SendAsync(
         V1KvCluster cluster, Observation observation, IMemberCalls calls, CancellationToken token)
     {
@@ -37,6 +40,7 @@ internal static class LeaderPreferenceSender
         }
     }
 
+    /// <summary>Tells one member whether it is preferred as the leader, and ignores a failure of that call.</summary>
     private static async Task SendAsync(
         MemberEndpoint member, bool isPreferred, IMemberCalls calls, CancellationToken token)
     {
@@ -55,6 +59,8 @@ internal static class LeaderPreferenceSender
         }
     }
 
+    /// <summary>Makes the gRPC call that tells a member whether it is preferred as the leader. A member of an earlier
+    /// release lacks that call, and gets the same value in a header of a status request instead.</summary>
     private static async Task<SetPreferredResponse> SetAsync(CallInvoker member, bool isPreferred, CallOptions options)
     {
         try

@@ -42,6 +42,9 @@ public sealed class PrefixQuotaKeeper
         ? ""
         : $"[{string.Join(",\n", quotas.Select(JsonOf))}]";
 
+    /// <summary>Sends spec.prefixQuotas, the storage limits for key prefixes, to each member that reports other limits,
+    /// and publishes a warning event if a member does not take them. From time to time this method also reads which
+    /// prefixes use the most space, for the operator's status page.</summary>
     public async Task KeepAsync(
         V1KvCluster cluster,
         Observation observation,
@@ -65,12 +68,15 @@ public sealed class PrefixQuotaKeeper
         if (now - _readAt >= ReadInterval && observation.PreferredEndpoint(isOwn: true) is { } voter)
         {
             _readAt = now;
+
+            // A member that reports nothing about quotas runs etcd or an earlier release, and cannot list its prefixes.
             bool countsPrefixes =
                 observation.Observed.Answers.Any(each => each.Member == voter.Member && each.Quotas is not null);
             _largest = countsPrefixes ? await ReadAsync(voter, calls, token) : [];
         }
     }
 
+    /// <summary>Formats one item of spec.prefixQuotas as the JSON object that the members expect.</summary>
     private static string JsonOf(PrefixQuotaSpec quota)
     {
         var json = new JsonObject { ["prefix"] = quota.Prefix, ["size"] = quota.Size, ["mode"] = $"{quota.Mode}" };
@@ -79,6 +85,8 @@ public sealed class PrefixQuotaKeeper
         return json.ToJsonString();
     }
 
+    /// <summary>Asks a member which key prefixes use the most space, including their history, for the operator's status
+    /// page. The result is empty if the call fails.</summary>
     private static async Task<IReadOnlyList<PrefixRow>> ReadAsync(
         MemberEndpoint voter, IMemberCalls calls, CancellationToken token)
     {
@@ -105,6 +113,7 @@ public sealed class PrefixQuotaKeeper
     private async Task<string?> SendAsync(
         ObservedMemberStatus member, string text, Observation observation, IMemberCalls calls, CancellationToken token)
     {
+        // A member reports its quotas as a fingerprint, which is the start of their SHA-256 hash, or "none".
         string wanted =
             text is "" ? "none" : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)))[..16];
 
@@ -117,6 +126,8 @@ public sealed class PrefixQuotaKeeper
         if (member.Quotas is null)
             return $"{member.Member} is etcd or an earlier release, which does not enforce spec.prefixQuotas.";
         DateTimeOffset now = observation.Observed.Now;
+
+        // If sending the same quotas has failed a moment ago, that error is returned without another call.
         lock (_failed)
         {
             var last = _failed.GetValueOrDefault(member.Member);

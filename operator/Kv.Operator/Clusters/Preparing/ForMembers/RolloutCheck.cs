@@ -37,8 +37,8 @@ public sealed class RolloutCheck
         Inconclusive,
     }
 
-    /// <summary>Starts the Job that tries the desired image and flags, or reads its result, if such a check is
-    /// due.</summary>
+    /// <summary>Starts the Job that tries the desired image and flags without stopping a member, or reads that Job's
+    /// result, if such a check is due.</summary>
     /// <returns>The observed state, in which the record's failed rollout reflects the result of the check.</returns>
     public async Task<ObservedCluster> AdvanceAsync(
         IKubernetesClient client,
@@ -51,6 +51,8 @@ public sealed class RolloutCheck
         if (!IsDue(context))
             return observed;
 
+        // The template is the hash of a member's desired pod. A check that has already passed for this template and
+        // this failure is not run again.
         string template = context.Desired.Template;
         Result result = _lastCleared == (template, context.Rollout.Failure?.At)
             ? new Result(Outcome.Passed)
@@ -72,6 +74,8 @@ public sealed class RolloutCheck
         return observed with { Record = observed.Record with { FailedRollout = failure } };
     }
 
+    /// <summary>Whether a Job should try the desired image and flags now. That is the case when a failed rollout is due
+    /// for another attempt, and while new settings wait for one of spec.rolloutWindows.</summary>
     private bool IsDue(PlanContext context)
     {
         DesiredCluster desired = context.Desired;
@@ -83,18 +87,24 @@ public sealed class RolloutCheck
         // Without a failure, a new template is checked once, while its rollout waits for the next window.
         if (!context.IsRolloutDeferred || _lastCleared.Template == desired.Template)
             return false;
+
+        // Proven is the newest set of settings with which a member has worked. No check is needed if those settings
+        // build the same pod as the desired ones.
         return context.Rollout.Proven is { } proven && proven.BuildsAs != desired.Template;
     }
 
-    /// <summary>Returns the recorded failure of the desired template; null if there is none. If the member on which the
-    /// template failed has been removed since, its attempts no longer count, because the problem may have been that
-    /// member's own.</summary>
+    /// <summary>Returns the failure that the status stores for the desired pod settings; null if there is none. If the
+    /// member on which those settings failed has been removed since, its attempts no longer count, because the problem
+    /// may have been that member's own.</summary>
     private static FailedRollout? EarlierFailure(PlanContext context)
     {
         FailedRollout? failure = context.Rollout.Failure;
         return context.Rollout.IsMemberGone ? failure! with { Member = "", Attempts = 0 } : failure;
     }
 
+    /// <summary>Returns the failed rollout to save in the status after the Job that tries the image and flags has not
+    /// passed. The result notes that such a Job can show the error (ShowsInCheck), so no member must be stopped to find
+    /// out whether the error persists.</summary>
     private static FailedRollout RecordError(PlanContext context, FailedRollout? earlier, string error)
     {
         FailedRollout failure = earlier ?? new FailedRollout(context.Desired.Template, Member: "", error);
@@ -111,8 +121,9 @@ public sealed class RolloutCheck
         return hasFailedOnMember ? earlier : null;
     }
 
-    /// <summary>Starts the check's Job if it does not exist. Otherwise reads the Job's result, and deletes the Job once
-    /// the check is over.</summary>
+    /// <summary>Starts the Job that tries the desired image and flags, if it does not exist. Otherwise reads the Job's
+    /// result, and deletes the Job once the check is over.</summary>
+    /// <param name="template">The hash of a member's desired pod, which becomes part of the Job's name.</param>
     private static async Task<Result> RunAsync(
         IKubernetesClient client, TimeProvider clock, ClusterLayout layout, string template, CancellationToken token)
     {
@@ -143,6 +154,9 @@ public sealed class RolloutCheck
         }
     }
 
+    /// <summary>Whether the Job that tries the image and flags has taken too long, either to start its container or to
+    /// run it.</summary>
+    /// <param name="pod">The Job's pod; null if it has none.</param>
     private static bool IsLate(V1Job job, V1Pod? pod, DateTimeOffset now)
     {
         if (pod is not null && StateOf(pod)?.Running is { } running)
@@ -153,6 +167,8 @@ public sealed class RolloutCheck
     private static V1ContainerState? StateOf(V1Pod pod) =>
         pod.Status.ContainerStatuses?.FirstOrDefault(each => each.Name == MemberPod.Container)?.State;
 
+    /// <summary>Reads from the pod of the Job that tries a new image and flags whether they work. A crash, or a
+    /// container that cannot be pulled or created, is a failure, and exit code 0 is a pass.</summary>
     private static Result ResultOf(V1Pod pod)
     {
         ObservedPod observed = ObservedStateReader.Read(pod, pod.Name(), clusterUid: "");
@@ -167,6 +183,10 @@ public sealed class RolloutCheck
         };
     }
 
+    /// <summary>Builds the Job that tries the desired image and flags without stopping a member. The Job runs kv-node
+    /// with a member's flags and --version, so kv-node validates the flags and exits without needing any
+    /// data.</summary>
+    /// <param name="template">The hash of a member's desired pod, which becomes part of the Job's name.</param>
     internal static V1Job JobOf(ClusterLayout layout, string template)
     {
         V1PodSpec member = MemberPod.Build(layout, $"{layout.Name}-trial", PodStart.Resume, "", isServing: false).Spec;
