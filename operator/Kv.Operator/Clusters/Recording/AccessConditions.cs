@@ -65,6 +65,10 @@ public static class AccessConditions
         }
     }
 
+    /// <summary>Whether the operator's failed connection to a member is worth reporting. It is not if the member's
+    /// container is not running, or is still starting and so is not expected to answer.</summary>
+    /// <param name="node">The status of the container that runs kv-node; null if there is none.</param>
+    /// <param name="isAdvancing">Whether the member reports progress in loading its data or catching up.</param>
     internal static bool IsProblem(ConnectionFailure failure, V1ContainerStatus? node, bool isAdvancing, DateTime now)
     {
         // If the member's container is not running, the container's state explains the problem better than the failed
@@ -111,6 +115,8 @@ public static class AccessConditions
         return stored is null ? null : StoredConditions.ToAssessment(stored);
     }
 
+    /// <summary>Whether a member to which the operator has failed to connect should have answered, judging by its
+    /// container's state and its progress in starting. Only such failures are reported.</summary>
     private static bool IsExpectedToRespond(string member, ConnectionFailure failure, Observation observation)
     {
         V1Pod? pod = observation.Pods.FirstOrDefault(each => each.Name() == member && each.DeletionTimestamp() is null);

@@ -18,8 +18,11 @@ public sealed class AdoptionProgress
     /// if that request was not refused. The message about a delayed adoption quotes it.</summary>
     public string? Refusal { get; set; }
 
-    /// <summary>Notes the progress of the adoption in this pass. Returns a message that explains the delay if the
-    /// adoption has not advanced for a minute; otherwise null.</summary>
+    /// <summary>Notes the progress of an adoption, in which the operator's members replace those of a running etcd
+    /// cluster. Returns a message that explains the delay if no member has finished joining or leaving for a minute;
+    /// otherwise null.</summary>
+    /// <param name="step">The action that this reconcile pass has chosen. An idle or blocked pass resets the
+    /// timer.</param>
     public string? Observe(PlanContext context, Step step)
     {
         if (!context.IsAdopting || step.Action is ClusterAction.Nothing or ClusterAction.Blocked)
@@ -28,6 +31,7 @@ public sealed class AdoptionProgress
             return null;
         }
 
+        // These are the numbers of the operator's members that have joined, and of etcd's members that remain.
         (int, int) members = (context.Ready.Count(), context.Others.Count());
         if (_since is null || members != _members)
         {

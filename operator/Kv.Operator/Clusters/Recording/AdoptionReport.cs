@@ -13,6 +13,10 @@ internal static class AdoptionReport
 
     private const string Adopted = "Adopted";
 
+    /// <summary>Builds status.adoption, which shows how far the operator has come in taking over a running etcd
+    /// cluster, and which of etcd's original members remain. Returns null if the cluster adopts none, and never
+    /// has.</summary>
+    /// <param name="before">The entry that the status has now.</param>
     public static KvAdoptionStatus? Make(PlanContext context, KvAdoptionStatus? before)
     {
         if (!context.Desired.Adopts)
@@ -31,6 +35,9 @@ internal static class AdoptionReport
         };
     }
 
+    /// <summary>Names the phase of taking over a running etcd cluster, for the status. First the operator's members
+    /// join. Then the operator waits for the user's permission (spec.bootstrap.fromEtcd.finalize), and finally it
+    /// removes etcd's original members.</summary>
     public static string PhaseOf(PlanContext context)
     {
         if (!context.IsAdopting)
@@ -51,6 +58,8 @@ internal static class AdoptionReport
         return entry.Id == context.LeaderId ? "Leader" : "Voter";
     }
 
+    /// <summary>Describes for the status one of the original members of the etcd cluster that the operator is taking
+    /// over.</summary>
     private static KvForeignMemberStatus Describe(PlanContext context, MemberEntry entry) => new()
     {
         Id = RecordConverter.FormatId(entry.Id),

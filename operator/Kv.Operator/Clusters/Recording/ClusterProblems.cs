@@ -53,6 +53,8 @@ internal static class ClusterProblems
         .Where(blocked => blocked.BlockReason != BlockReason.InvalidSpec)
         .Select(blocked => Assessment.Problem(blocked.BlockReason.ToString(), blocked.Why));
 
+    /// <summary>Lists the members' problems for the status: pods that do not run, members that are unhealthy without
+    /// such a cause, and a failed member whose replacement does not vote yet.</summary>
     private static IEnumerable<Assessment> OfMembers(PlanContext context, Step step)
     {
         foreach (MemberContext member in context.Members)
@@ -100,6 +102,9 @@ internal static class ClusterProblems
                 context.Desired.StopsItself ? SourceRules.Report(context) : null);
         }
 
+        // In order, these report failed pod settings, a handover to or from another site (two rules), a full database,
+        // a refused version, trouble with the snapshot before an upgrade, and a volume that does not grow. Only results
+        // that block the cluster count, and no action is carried out here.
         return From(
             TemplateRules.ReportFailure(context),
             SourceRules.Report(context),

@@ -25,6 +25,11 @@ public static class Conditions
         Hibernated, DeletionProtection.ConditionType, LeaderPlace.ConditionType,
     ];
 
+    /// <summary>Computes the conditions that the cluster's controller owns, such as Ready and Available, and puts them
+    /// and the list of problems into a new status. The conditions of other controllers stay as they are.</summary>
+    /// <param name="step">The action that this reconcile pass has chosen, with its reason.</param>
+    /// <param name="exposure">The value of the condition Open, which says whether callers can reach the data without
+    /// credentials.</param>
     public static void Write(
         ClusterLayout layout, PlanContext context, Step step, Assessment exposure, KvClusterStatus status)
     {
@@ -50,6 +55,8 @@ public static class Conditions
             KstatusConditions.Adapt(writer.Written, step, status.Conditions, context.Now));
     }
 
+    /// <summary>Sets the conditions SpecValid and Paused. The spec is also reported as invalid while the members run
+    /// with the last valid settings in its place.</summary>
     private static void SetSpecConditions(Writer writer, DesiredCluster desired)
     {
         string? problem = desired.Refusal ?? desired.Problem;
@@ -59,6 +66,9 @@ public static class Conditions
         writer.Set(ConditionTypes.Paused, desired.IsPaused, desired.IsPaused ? "Paused" : "NotPaused", "");
     }
 
+    /// <summary>Sets the conditions Ready and Progressing from the action that this reconcile pass has chosen. A
+    /// cluster is ready if nothing is left to do, and progressing if the operator acts or waits without being blocked.
+    /// A paused cluster is neither.</summary>
     private static void SetReadyAndProgressing(Writer writer, DesiredCluster desired, Step step)
     {
         var blocked = step.Action as ClusterAction.Blocked;
@@ -80,6 +90,8 @@ public static class Conditions
         writer.Set(ConditionTypes.Progressing, isProgressing, reason, step.Describe());
     }
 
+    /// <summary>Sets the condition Available, which says whether a quorum of the voters serves clients. That also holds
+    /// if the members deny the operator access while a quorum of their pods is ready (IsLockedOut).</summary>
     private static void SetAvailable(Writer writer, PlanContext context, Step step)
     {
         Quorum quorum = context.Quorum;
@@ -94,6 +106,8 @@ public static class Conditions
         writer.Set(ConditionTypes.Available, false, ReasonForUnavailability(context, step), step.Describe());
     }
 
+    /// <summary>Returns the reason for a false condition Available: the cluster is still forming, is a standby that
+    /// only replays another site's log, has lost its data, is hibernated on purpose, or has lost its quorum.</summary>
     private static string ReasonForUnavailability(PlanContext context, Step step)
     {
         // A cluster that is being recovered from a snapshot was available before, so it reports an outage and not
@@ -112,6 +126,10 @@ public static class Conditions
             writer.Set(Hibernated, sleep.Step == HibernationStep.Asleep, sleep.Step.ToString(), "");
     }
 
+    /// <summary>Sets the condition DeletionProtected, which tells the user whether spec.deletionProtection
+    /// works.</summary>
+    /// <param name="isEnforced">Whether the API server would refuse to delete the KvCluster. If this is null, the
+    /// condition is left out.</param>
     private static void SetDeletionProtected(Writer writer, bool? isEnforced)
     {
         const string Missing =
@@ -123,6 +141,8 @@ public static class Conditions
             writer.Set(DeletionProtection.ConditionType, Assessment.False("PolicyMissing", Missing));
     }
 
+    /// <summary>Lists the cluster's problems in status.problems, and sets the condition Degraded from the first of the
+    /// given problems.</summary>
     private static void SetDegraded(Writer writer, Assessment[] problems, KvClusterStatus status)
     {
         status.Problems = ClusterProblems.Rank(problems);
@@ -132,6 +152,8 @@ public static class Conditions
             writer.Set(ConditionTypes.Degraded, false, "AllMembersServe", "");
     }
 
+    /// <summary>Sets the condition Adopted, which becomes true when the operator has finished taking over a running
+    /// etcd cluster. Other clusters do not get this condition.</summary>
     private static void SetAdopted(Writer writer, PlanContext context)
     {
         if (!context.Desired.Adopts)
@@ -144,6 +166,8 @@ public static class Conditions
         writer.Set(ConditionTypes.Adopted, !context.IsAdopting, phase, text);
     }
 
+    /// <summary>Collects the conditions for a new status. A condition whose status is the same as before keeps its
+    /// transition time.</summary>
     private sealed class Writer(long generation, DateTimeOffset now, IList<V1Condition> before)
     {
         public List<V1Condition> Written { get; } = [];

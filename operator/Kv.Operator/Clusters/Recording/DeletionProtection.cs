@@ -38,6 +38,9 @@ public sealed class DeletionProtection
         return isEnforced;
     }
 
+    /// <summary>Whether the admission policy that protects KvClusters from deletion is active. That policy also rejects
+    /// a test annotation, so this method tries to set that annotation in a dry run, and looks for the policy's message
+    /// in the error.</summary>
     private static async Task<bool> IsRejectedAsync(
         IKubernetesClient client, V1KvCluster cluster, CancellationToken cancellationToken)
     {

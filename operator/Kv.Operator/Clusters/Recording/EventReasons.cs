@@ -24,6 +24,8 @@ public static class EventReasons
         _ => false,
     };
 
+    /// <summary>Returns the reason of the Kubernetes event that announces an action. Some reasons differ from their
+    /// action's name, because users filter events by reason, and so a released reason must not change.</summary>
     public static string Of(ClusterAction action) => action switch
     {
         ClusterAction.Blocked blocked => blocked.BlockReason.ToString(),

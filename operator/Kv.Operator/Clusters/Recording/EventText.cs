@@ -5,6 +5,8 @@ namespace Kv.Operator.Clusters.Recording;
 /// <summary>Describes an action for events and the status: what is done to which object, and why.</summary>
 internal static class EventText
 {
+    /// <summary>Returns the text of the event and of the status message for an action: what the operator does or waits
+    /// for, and why.</summary>
     public static string Of(ClusterAction action) => action switch
     {
         ClusterAction.Wait => $"Waiting for {action.Why.TrimEnd('.')}.",

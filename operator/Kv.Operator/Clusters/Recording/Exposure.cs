@@ -32,8 +32,12 @@ public static class Exposure
     private static readonly Assessment CredentialsRequired = Assessment.False(
         nameof(CredentialsRequired), "The client port and the peer port require credentials.");
 
+    /// <summary>Computes the condition Open, which warns the user if a caller can reach the cluster's data without the
+    /// right credentials, on the client port or on the peer port. A TLS setting counts only once all members' pods run
+    /// with it.</summary>
     public static Assessment Of(ClusterLayout layout, Observation observation)
     {
+        // A pod with the annotation Inspects only examines a volume, and runs no member.
         V1Pod[] pods =
         [
             .. observation.Pods.Where(
@@ -67,6 +71,8 @@ public static class Exposure
             events.Publish(written, isWarning: true, EventReasons.Open, open.Message);
     }
 
+    /// <summary>Returns the value of the condition Open that the status stores; null if there is none, or if it was
+    /// computed for an earlier generation of the spec.</summary>
     private static Assessment? LastAssessmentOfThisSpec(V1KvCluster cluster)
     {
         V1Condition? stored = StoredConditions.Find(cluster.Status, ConditionType);
@@ -90,12 +96,16 @@ public static class Exposure
     /// all members accept only the certificates of their peers.</summary>
     private static string? AdviceForPeers(ClusterLayout layout, V1Pod[] pods)
     {
+        // While the operator takes over an etcd cluster, it may not know the names in the etcd members' certificates.
         if (PeerAdmission.AdmitsUnknownEtcds(layout))
             return "Finalize the adoption, or list the etcd members in spec.tls.peer.allowedHosts.";
         string names = string.Join(", ", pods.Where(pod => PeerAdmission.IsMissingIn(layout, pod))
             .Select(pod => pod.Name()).Order(StringComparer.Ordinal));
         if (names.Length == 0)
             return null;
+
+        // These pods lack the flag that restricts their peers. The operator restarts them by itself only in a cluster
+        // of three or more members, where that causes no outage.
         return PeerAdmission.IsRolledOut(layout)
             ? $"This ends when the operator has restarted these pods: {names}."
             : $"Scale to three members, or delete these pods when a short outage is acceptable: {names}.";

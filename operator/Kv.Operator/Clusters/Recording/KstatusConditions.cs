@@ -10,6 +10,11 @@ namespace Kv.Operator.Clusters.Recording;
 /// tools fail if the condition Stalled is true, and wait while the condition Ready is false or unknown.</summary>
 internal static class KstatusConditions
 {
+    /// <summary>Returns a cluster's new conditions, adjusted for Helm and Flux, which wait for Ready and fail on
+    /// Stalled. A paused cluster loses the condition Ready, and a cluster whose spec cannot be carried out gets the
+    /// condition Stalled.</summary>
+    /// <param name="before">The conditions that the status has now, from which Stalled keeps its transition
+    /// time.</param>
     public static IEnumerable<V1Condition> Adapt(
         IReadOnlyList<V1Condition> conditions, Step step, IList<V1Condition>? before, DateTimeOffset now)
     {

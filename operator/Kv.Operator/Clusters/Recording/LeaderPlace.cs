@@ -10,6 +10,8 @@ public static class LeaderPlace
 {
     public const string ConditionType = ConditionTypes.LeaderPreferred;
 
+    /// <summary>Computes the condition LeaderPreferred, which says whether the leader runs in one of
+    /// spec.preferredLeaderZones, and if not, why.</summary>
     /// <returns>The value of the condition LeaderPreferred; null if the spec names no preferred zones, or if none of
     /// the operator's members leads.</returns>
     public static Assessment? Of(PlanContext context, IList<string>? zones)

@@ -15,6 +15,8 @@ internal static class MemberStatusReport
     /// the status.</summary>
     private static readonly TimeSpan CheckTimePrecision = TimeSpan.FromHours(1);
 
+    /// <summary>Writes what this reconcile pass has seen of each member into status.members, and sets the status's
+    /// replica counts and its leader.</summary>
     /// <param name="status">A status that already has an entry for each member of the record.</param>
     /// <param name="isLockedOut">Whether the members deny the operator access. Their health is then taken from their
     /// pods, and the rest of their entries stays as it was.</param>
@@ -35,6 +37,8 @@ internal static class MemberStatusReport
         status.Leader = context.Members.FirstOrDefault(member => member.IsLeader)?.Name;
     }
 
+    /// <summary>Fills a member's entry in status.members with what this reconcile pass has seen: its ID, health, role,
+    /// alarms, node and zone, and how far it lags behind.</summary>
     private static void Describe(
         KvMemberStatus line, MemberContext member, PlanContext context, Observation observation)
     {
@@ -53,6 +57,9 @@ internal static class MemberStatusReport
             CopyAnswer(line, answer);
     }
 
+    /// <summary>Copies what a member has reported about itself into its entry in status.members: its version, the size
+    /// of its database, and the results of its checks for damage. Small changes of the sizes and of the last check's
+    /// time are left out, so that they do not cause constant writes of the status.</summary>
     private static void CopyAnswer(KvMemberStatus line, ObservedMemberStatus answer)
     {
         line.Version = answer.Version;
@@ -69,6 +76,8 @@ internal static class MemberStatusReport
             line.CheckedAt = checkedAt;
     }
 
+    /// <summary>Names a member's Raft role for the status. The role is None if the member is not known to be in the
+    /// member list.</summary>
     private static string RoleOf(MemberContext member) => member switch
     {
         { IsLeader: true } => "Leader",
@@ -85,6 +94,8 @@ internal static class MemberStatusReport
         return lag > (long)PlanContext.LagMax ? (long)BitOperations.RoundUpToPowerOf2((ulong)lag) : null;
     }
 
+    /// <summary>Returns the kinds of the etcd alarms that are raised for a member, sorted for the status; null if there
+    /// are none.</summary>
     private static string[]? AlarmsOf(MemberContext member, Observation observation)
     {
         string[] alarms =

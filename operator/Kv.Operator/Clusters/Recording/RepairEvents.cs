@@ -6,6 +6,8 @@ namespace Kv.Operator.Clusters.Recording;
 /// repaired its own database or log.</summary>
 internal static class RepairEvents
 {
+    /// <summary>Publishes a warning event for each member that has newly reported a damaged file, or a repair of its
+    /// own files. Comparing the old status with the one just written makes each report cause only one event.</summary>
     public static void Publish(KvClusterStatus? before, V1KvCluster written, IClusterEvents events)
     {
         foreach (KvMemberStatus member in written.Status.Members ?? [])

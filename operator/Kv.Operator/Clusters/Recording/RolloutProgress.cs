@@ -8,8 +8,12 @@ namespace Kv.Operator.Clusters.Recording;
 /// the safeguard that holds their rollout back.</summary>
 internal static class RolloutProgress
 {
+    /// <summary>Computes the condition MembersUpdated. If it is false, its message names the members that do not run
+    /// the spec's settings yet, and what the rolling update waits for.</summary>
     public static Assessment Of(PlanContext context)
     {
+        // While an upgrade waits for its backup, the desired pod still has the old image, so no pod looks outdated. All
+        // members count as outdated in that case.
         bool awaitsSnapshot = UpgradeRules.AwaitingSnapshot(context) is not null;
         string[] outdated =
         [
@@ -30,15 +34,20 @@ internal static class RolloutProgress
     {
         if (member is { IsUpdated: true, IsHealthy: true } || StatusReport.HibernationPhaseOf(context) is not null)
             return false;
+
+        // Served and Template are hashes of pod settings: those with which the member last worked, and the desired
+        // ones.
         return member.Record.Served.Length > 0 && member.Record.Served != context.Desired.Template;
     }
 
-    /// <summary>Returns the words that complete the sentence "The rollout waits"; null if nothing holds the rollout
-    /// back.</summary>
+    /// <summary>Says what holds back the rolling update of the members, in words that complete the sentence "The
+    /// rollout waits" in the status. Returns null if nothing holds it back.</summary>
     private static string? HoldOf(PlanContext context)
     {
         if (context.Desired.IsPaused)
             return "until spec.paused is false";
+
+        // A seal bans all writes while the cluster hands over to a standby cluster at another site.
         if (context.Desired.Seal is not null)
             return "until the switchover's seal is lifted";
         if (context.Rollout.IsStopped)

@@ -35,7 +35,9 @@ internal sealed class StatusRecorder(IKubernetesClient client, IClusterEvents ev
         return pass;
     }
 
-    /// <summary>Builds the status from the pass, and writes the status if it has changed.</summary>
+    /// <summary>Builds the KvCluster's status from what this reconcile pass has seen and decided, and writes the status
+    /// if it has changed. Some changes also cause an event, such as a step of a CA rotation or a member's damaged
+    /// file.</summary>
     /// <returns>The pass with the KvCluster as the API server now has it.</returns>
     public async Task<PlannedPass> SaveAsync(PlannedPass pass, CancellationToken token)
     {
@@ -57,6 +59,9 @@ internal sealed class StatusRecorder(IKubernetesClient client, IClusterEvents ev
         return pass with { Layout = new ClusterLayout(written, defaults) { Spec = pass.Layout.Spec } };
     }
 
+    /// <summary>Publishes a Kubernetes event about the chosen action, which is a warning if the cluster is blocked. A
+    /// routine action is only logged. Waiting, doing nothing, and a repetition of the last event are not
+    /// announced.</summary>
     private void Announce(V1KvCluster cluster, ClusterAction action, RecordingMemory memory)
     {
         if (action is ClusterAction.Nothing or ClusterAction.Wait)

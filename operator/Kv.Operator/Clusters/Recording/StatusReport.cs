@@ -15,6 +15,11 @@ public static class StatusReport
 {
     private const int OldVolumesMax = 32;
 
+    /// <summary>Builds a KvCluster's new status from a copy of the old one, and from what this reconcile pass has seen
+    /// and decided. The caller saves the result.</summary>
+    /// <param name="record">The operator's decisions that must survive its restart, such as the list of
+    /// members.</param>
+    /// <param name="step">The action that this pass has chosen, with its reason.</param>
     public static KvClusterStatus Make(ClusterLayout layout, Observation observation, ClusterRecord record, Step step)
     {
         KvClusterStatus status = KubernetesJson.Clone(layout.Cluster.Status ?? new KvClusterStatus());
@@ -35,6 +40,8 @@ public static class StatusReport
         Conditions.Write(layout, context, step, Exposure.Of(layout, observation), status);
         AccessConditions.Write(layout, observation, step, status);
 
+        // A cluster that now begins to follow another site drops what the status says about its time as the serving
+        // site.
         if (step.Action is ClusterAction.BecomeStandby)
             ForgetSource(status);
         return status;
@@ -48,23 +55,33 @@ public static class StatusReport
         status.ObservedUid = layout.Uid;
         status.ObservedAt ??= context.Now.UtcDateTime;
         status.Selector = string.Join(',', layout.Selector().Select(label => $"{label.Key}={label.Value}"));
+
+        // A chosen copy is a copy of another cluster's volume from which this cluster starts.
         if (context.Observed.Volumes.Any(volume => volume.IsChosenCopy))
             status.CopiedAt ??= context.Now.UtcDateTime;
         if (context.HasFormed)
             status.RestoredFrom ??= layout.RestoredFrom;
     }
 
+    /// <summary>Sets the status fields about the cluster's data: the default storage quota, the lead of its revision,
+    /// and the old volumes that restores have taken out of use. A value that this pass cannot determine stays as it
+    /// is.</summary>
     private static void SetStorage(
         KvClusterStatus status, ClusterLayout layout, Observation observation, PlanContext context)
     {
         if (context.Desired.Problem is null)
             status.DefaultQuota = DefaultQuota.Next(layout, observation.Observed);
+
+        // A restore starts at a revision that is derived from the time. The lead says how far the cluster's revision is
+        // ahead of that value, so that a later restore can start above every revision that clients have seen.
         if (context.Quorum.Holds)
             status.RevisionLead = RevisionLeadOf(context);
         KvOldVolume[] oldVolumes = OldVolumesOf(observation);
         status.OldVolumes = oldVolumes.Length > 0 ? oldVolumes : null;
     }
 
+    /// <summary>Sets the status fields about TLS: when the first certificate expires, the step of a CA rotation, and
+    /// the mode of each port. The first two stay as they are if this pass has not read the certificates.</summary>
     private static void SetCertificates(
         KvClusterStatus status, ClusterLayout layout, Observation observation, PlanContext context)
     {
@@ -89,8 +106,9 @@ public static class StatusReport
             status.Archive = new KvArchiveStatus(); // An empty entry makes ArchiveReconciler stop the archiver.
     }
 
-    /// <summary>Builds status.settings, which keeps the last valid settings and the settings behind each pod template
-    /// in use. Returns null if the cluster has not formed, or if no valid spec is known.</summary>
+    /// <summary>Builds status.settings, to which the operator can return if a later spec is invalid or fails. It keeps
+    /// the last valid settings, and the settings behind each pod template (the hash of a member's pod) in use. Returns
+    /// null if the cluster has not formed, or if no valid spec is known.</summary>
     private static KvSettingsStatus? SettingsOf(ClusterLayout layout, PlanContext context) =>
         context.Observed.Templates.Count == 0 ? null : new KvSettingsStatus
         {
@@ -100,16 +118,22 @@ public static class StatusReport
             Templates = PodTemplates.Write(context),
         };
 
+    /// <summary>Returns how far the cluster's revision is ahead of the time-based revision at which a restore would
+    /// start now; null if it is not ahead.</summary>
     private static long? RevisionLeadOf(PlanContext context)
     {
         long lead = RevisionFloor.LeadOf(context.Members.Max(member => member.Answer?.Revision), context.Now);
         return lead > 0 ? lead : null;
     }
 
-    /// <summary>Lists the claims that recoveries have taken out of use, those of the latest recovery first.</summary>
+    /// <summary>Lists for the status the claims that restores have taken out of use, but have kept with their old data.
+    /// Those of the latest restore come first.</summary>
     private static KvOldVolume[] OldVolumesOf(Observation observation)
     {
         bool hasFormed = observation.Observed.Record.ClusterId != 0;
+
+        // A fenced volume is one that no member may start from. A volume that was prepared for a pending restore is
+        // fenced too, but is not old. The same holds for the volume of a standby, which replays another site's log.
         IEnumerable<ObservedVolume> fenced = observation.Observed.Volumes
             .Where(volume => volume is { IsOurs: true, IsTerminating: false, FencedBy: not null, PreparedFor: null })
             .Where(volume => hasFormed || !volume.IsStandby); // A standby's own volume is fenced, but in use.
@@ -136,6 +160,8 @@ public static class StatusReport
         }
     }
 
+    /// <summary>Returns status.phase, the single word that sums up the cluster's state for users. If several phases
+    /// apply, the first one below wins. While the operator works on a change, the phase names that work.</summary>
     private static string PhaseOf(PlanContext context, Step step)
     {
         BlockReason? blockReason = (step.Action as ClusterAction.Blocked)?.BlockReason;
@@ -151,6 +177,8 @@ public static class StatusReport
             return "Forming";
         if (blockReason != BlockReason.DataLost && HibernationPhaseOf(context) is { } hibernationPhase)
             return hibernationPhase;
+
+        // A cluster that only denies the operator access (IsLockedOut) still serves its clients.
         if (!context.Quorum.Holds && !step.IsLockedOut)
             return "Unavailable";
         if (blockReason is not null)
@@ -168,6 +196,8 @@ public static class StatusReport
         _ => null,
     };
 
+    /// <summary>Builds status.operation, which shows what the operator is working on and since when. The existing entry
+    /// is kept while the same kind of work goes on. Returns null if the operator is idle or blocked.</summary>
     private static KvOperationStatus? OperationOf(Step step, KvOperationStatus? before, DateTimeOffset now)
     {
         if (step.Action is ClusterAction.Nothing or ClusterAction.Blocked)

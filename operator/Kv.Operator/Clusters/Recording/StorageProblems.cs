@@ -80,6 +80,9 @@ internal static class StorageProblems
         _ => StoreSizing.DefaultRequestMebibytes << 20,
     };
 
+    /// <summary>Returns the most urgent problem with the volumes of the members that have joined: a volume is lost,
+    /// cannot grow to the spec's size, is still growing, or is larger than the spec asks for. Returns null if there is
+    /// no such problem.</summary>
     private static Assessment? OfVolumes(PlanContext context)
     {
         if (context.Ready.FirstOrDefault(member => !member.HasData) is { } lost)

@@ -12,6 +12,9 @@ namespace Kv.Operator.Clusters.Recording;
 /// peer port.</summary>
 internal static class TlsReport
 {
+    /// <summary>Builds status.tls: the TLS mode and the settings that are in force on each port, and the clients that a
+    /// change of the mode waits for. The settings are stored because they are still needed for a while after the user
+    /// has changed spec.tls. Returns null if the operator has not recorded the ports' modes yet.</summary>
     public static KvTlsStatus? Make(ClusterLayout layout, PlanContext context, IReadOnlyList<V1Pod> pods)
     {
         if (context.Observed.Record.Tls is not { } record)
@@ -32,6 +35,8 @@ internal static class TlsReport
 
         if (record.Peer.HasCertificates)
             settings.Peer ??= new() { Issuer = CertificateIssuer.Secret, SecretName = SecretOf(pods, "peer-tls") };
+
+        // During a change, the client port accepts both TLS and plain text until the clients have switched.
         string[] clients = record.Client.AcceptsBoth ? [.. TlsRules.ClientsToWaitFor(context)] : [];
         return new KvTlsStatus
         {

@@ -8,6 +8,8 @@ namespace Kv.Operator.Clusters.Recording;
 /// <summary>Writes the members' image and versions, and any upgrade in progress, into a cluster's status.</summary>
 internal static class VersionReport
 {
+    /// <summary>Writes into a new status the last image that has run on all members, the lowest versions that the
+    /// members report, and any upgrade in progress.</summary>
     /// <param name="status">A status whose member entries are already up to date.</param>
     public static void Write(KvClusterStatus status, ClusterLayout layout, PlanContext context)
     {
