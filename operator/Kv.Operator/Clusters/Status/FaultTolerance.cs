@@ -18,6 +18,9 @@ public static class FaultTolerance
     /// <param name="tolerance">The value of the condition FaultTolerant; null if it is not known.</param>
     internal static bool IsCrowded(Assessment? tolerance) => tolerance is { IsTrue: false, Reason: not TooFewMembers };
 
+    /// <summary>Computes the condition FaultTolerant, which says whether the quorum would survive the loss of any one
+    /// Kubernetes node or zone.</summary>
+    /// <param name="stored">The value of that condition from the last reconcile pass.</param>
     /// <returns>The value of the condition FaultTolerant. It is null if the cluster has not formed or is taking over an
     /// etcd cluster. It is also null if a voter has no known node, and no earlier result about the placement of three
     /// or more voters is stored.</returns>
@@ -61,6 +64,8 @@ public static class FaultTolerance
             $"The loss of {domain} would cost the quorum, because it runs {string.Join(", ", members)}. " +
             DescribeNextStep(context));
 
+    /// <summary>Returns a sentence for the status that says whether and when the operator will move a member away from
+    /// a node or zone that runs too many voters, or why it will not.</summary>
     private static string DescribeNextStep(PlanContext context)
     {
         if (context.Members.FirstOrDefault(member => member.IsMoving) is { } moving)

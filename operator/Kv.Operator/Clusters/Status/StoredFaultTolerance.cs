@@ -11,6 +11,8 @@ namespace Kv.Operator.Clusters.Status;
 /// assessment found no such risk.</param>
 internal sealed record StoredFaultTolerance(Assessment? Last, DateTimeOffset? AtRiskSince)
 {
+    /// <summary>Reads from the condition FaultTolerant what the last reconcile pass has found about the spread of the
+    /// voters over nodes and zones, and since when that condition has been false.</summary>
     public static StoredFaultTolerance Read(KvClusterStatus? status)
     {
         V1Condition? condition = StoredConditions.Find(status, FaultTolerance.ConditionType);
