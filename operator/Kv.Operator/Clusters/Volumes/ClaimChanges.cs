@@ -30,6 +30,8 @@ internal static class ClaimChanges
             claim.SetAnnotation(Names.Voters, string.Join(',', voters.Select(member => member.Name)));
     }
 
+    /// <summary>Changes a claim that an earlier KvCluster has left behind so that the present KvCluster owns it, and a
+    /// member can start from its data. The caller saves the claim.</summary>
     public static void Resume(ClusterLayout layout, V1PersistentVolumeClaim claim)
     {
         claim.Metadata.Labels?.Remove(Names.Retained);
@@ -42,12 +44,17 @@ internal static class ClaimChanges
         claim.SetAnnotation(Names.Home, ClaimHome.Of(layout, claim).ToString());
     }
 
+    /// <summary>Notes on a claim that it holds the data of the cluster with this ID, and on which volume that data was
+    /// written, so that a later copy can be recognized. The caller saves the claim.</summary>
     public static void Mark(ClusterLayout layout, V1PersistentVolumeClaim claim, ulong clusterId)
     {
         claim.SetAnnotation(Names.InitializedFor, RecordConverter.FormatId(clusterId));
         claim.SetAnnotation(Names.Home, ClaimHome.Of(layout, claim).ToString());
     }
 
+    /// <summary>Puts a claim that was kept out of use (fenced) into service, as the volume of a member of the cluster
+    /// with this ID. That happens when a restore or a standby's promotion has prepared the data. The caller saves the
+    /// claim.</summary>
     public static void Use(ClusterLayout layout, V1PersistentVolumeClaim claim, ulong clusterId)
     {
         claim.SetLabel(Names.Retained, null);
@@ -56,6 +63,9 @@ internal static class ClaimChanges
         Mark(layout, claim, clusterId);
     }
 
+    /// <summary>Takes over a claim that holds a copy of another cluster's data, so that a new cluster's first member
+    /// can start from it. The new cluster gets its own ID, so the claim names the original's ID and revision only as
+    /// the origin of the copy. The caller saves the claim.</summary>
     public static void TakeCopy(ClusterLayout layout, V1PersistentVolumeClaim claim, ClusterAction.TakeCopy take)
     {
         Label(layout, claim, take.Member);
@@ -65,6 +75,8 @@ internal static class ClaimChanges
         claim.SetAnnotation(Names.CopiedRevision, $"{take.Revision}");
     }
 
+    /// <summary>Fences a claim, which means that the claim is kept, but no member may start from it. The annotation
+    /// names the number of the restore that takes the claim out of use. The caller saves the claim.</summary>
     public static void Fence(ClusterLayout layout, V1PersistentVolumeClaim claim, ClusterAction.FenceVolume fence)
     {
         Label(layout, claim, fence.Member);
@@ -82,6 +94,7 @@ internal static class ClaimChanges
         claim.SetAnnotation(Names.ClusterUid, layout.Uid);
     }
 
+    /// <summary>Sets a claim's requested size to spec.storage.size. The caller saves the claim.</summary>
     public static void Grow(ClusterLayout layout, V1PersistentVolumeClaim claim)
     {
         claim.Spec.Resources ??= new V1VolumeResourceRequirements();

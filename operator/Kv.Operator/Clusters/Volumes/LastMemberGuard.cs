@@ -18,6 +18,10 @@ public sealed class LastMemberGuard
     /// own disk, or its claim is being deleted. <see cref="RefreshAsync"/> updates the value.</summary>
     public bool IsPinned { get; private set; }
 
+    /// <summary>Updates <see cref="IsPinned"/>, which makes the PodDisruptionBudget forbid the eviction of a cluster's
+    /// only member. That is needed if the member's data could be lost with its pod or node, because its volume is on
+    /// the node's own disk or its claim is being deleted.</summary>
+    /// <param name="voters">The present number of voting members.</param>
     public async Task RefreshAsync(
         IClusterObjects objects,
         IKubernetesClient client,
@@ -50,6 +54,8 @@ public sealed class LastMemberGuard
         IsPinned = isPinned;
     }
 
+    /// <summary>Whether a claim is bound to a volume on a node's own disk. The result is false if the claim is not
+    /// bound yet, or if the operator may not read the volume.</summary>
     private async Task<bool> IsLocalAsync(
         IKubernetesClient client, V1PersistentVolumeClaim claim, CancellationToken cancellationToken)
     {

@@ -98,6 +98,8 @@ internal sealed class LogClaims(IKubernetesClient client)
         return KubernetesJson.Serialize(changed) == KubernetesJson.Serialize(log) ? null : changed;
     }
 
+    /// <summary>Returns the claim for a member's write-ahead log, from the known claims or else from the API server;
+    /// null if that claim does not exist.</summary>
     private async Task<V1PersistentVolumeClaim?> FindAsync(
         ClusterLayout layout,
         string member,

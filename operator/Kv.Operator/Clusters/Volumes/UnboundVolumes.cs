@@ -24,6 +24,9 @@ internal static class UnboundVolumes
         return missing is null ? pod : pod with { ProblemText = $"{pod.ProblemText} ({missing})" };
     }
 
+    /// <summary>Returns a clause for the status if a claim's storage class does not exist. Returns null if the class
+    /// exists, or if the operator may not read it.</summary>
+    /// <param name="storageClass">The name of the class; null for the Kubernetes cluster's default class.</param>
     private static async Task<string?> DescribeMissingClassAsync(
         string? storageClass, IKubernetesClient client, CancellationToken cancellationToken)
     {
