@@ -11,7 +11,8 @@ namespace Kv.Operator.Clusters.Adoption;
 /// same form, so the API server is asked whether the KvCluster exists.</summary>
 internal static partial class AdoptionOwners
 {
-    /// <summary>Returns one problem for each KvCluster that owns, or may own, some of the given etcd members.</summary>
+    /// <summary>Checks that the etcd members which the operator is about to take over (adopt) and remove are not those
+    /// of another KvCluster. Returns one problem for each KvCluster that owns, or may own, some of them.</summary>
     /// <param name="others">The members that the adoption would remove.</param>
     public static async Task<List<(BlockReason, string)>> FindAsync(
         IKubernetesClient client, MemberListItem[] others, CancellationToken cancellationToken)

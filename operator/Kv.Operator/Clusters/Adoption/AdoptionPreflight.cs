@@ -13,7 +13,8 @@ internal sealed class AdoptionPreflight(IKubernetesClient client, ClusterLayout 
 {
     private readonly List<(BlockReason Kind, string Text)> _found = [];
 
-    /// <summary>Runs all checks, and returns the problems that keep the adoption from beginning.</summary>
+    /// <summary>Checks a running etcd cluster before the operator adds its first member in order to take that cluster
+    /// over. Returns the problems that the user must solve first.</summary>
     /// <param name="members">etcd's member list; empty if no member returned it.</param>
     /// <param name="token">An authentication token that etcd has issued to the operator; null if the operator did not
     /// need to log in.</param>
@@ -24,6 +25,8 @@ internal sealed class AdoptionPreflight(IKubernetesClient client, ClusterLayout 
         CheckMembers(members, reports);
         CheckData(reports);
         await CheckTokensAsync(token, cancellationToken);
+
+        // An alias is a Service, often etcd's own, that the operator will point at the new members.
         foreach (string name in ServiceAliases.Of(layout))
         {
             V1Service? service = await client.GetAsync<V1Service>(name, layout.Namespace, cancellationToken);
@@ -49,6 +52,8 @@ internal sealed class AdoptionPreflight(IKubernetesClient client, ClusterLayout 
         }
     }
 
+    /// <summary>Notes a problem for each member of the etcd cluster that would keep the operator's members from
+    /// joining: a learner, a member that has not answered, and a member whose peer URL no pod can reach.</summary>
     private void CheckMembers(MemberListItem[] members, MemberReport[] reports)
     {
         foreach (MemberListItem line in members)
@@ -73,6 +78,8 @@ internal sealed class AdoptionPreflight(IKubernetesClient client, ClusterLayout 
         }
     }
 
+    /// <summary>Notes a problem if the operator's members could not take over the etcd cluster's data: etcd has an
+    /// alarm, its database does not fit the new members' quota, or its cluster version is later than theirs.</summary>
     private void CheckData(MemberReport[] reports)
     {
         if (reports.Any(report => report.HasAlarms))
@@ -84,6 +91,7 @@ internal sealed class AdoptionPreflight(IKubernetesClient client, ClusterLayout 
                 "Raise spec.storage.size or spec.storage.quota, or compact and defragment etcd.");
         }
 
+        // The first version is the etcd version that the new members' image implements.
         Version? runs = Releases.EtcdVersionOf(VersionSteps.OfImage(layout.Images.ForMembers));
         Version? cluster = reports.Max(report => VersionSteps.Parse(report.Answer.ClusterVersion));
         if (runs is not null && cluster is not null && VersionSteps.IsLater(cluster, runs))
@@ -114,6 +122,7 @@ internal sealed class AdoptionPreflight(IKubernetesClient client, ClusterLayout 
             Mismatch($"etcd signs its tokens with another key than {jwt.Key} in the Secret {jwt.SecretName}.");
     }
 
+    /// <summary>Notes a way in which the etcd cluster does not fit this KvCluster, unless the text is null.</summary>
     private void Mismatch(string? text)
     {
         if (text is not null)

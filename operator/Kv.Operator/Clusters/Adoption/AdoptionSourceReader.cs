@@ -15,7 +15,7 @@ namespace Kv.Operator.Clusters.Adoption;
 internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClient calls, OperatorLogin access)
 {
     /// <summary>The etcd minor versions that kv-node is known to be able to join.</summary>
-    private static readonly Version[] Known = [new(3, 5), new(3, 6), new(3, 7)];
+    private static readonly Version[] SupportedVersions = [new(3, 5), new(3, 6), new(3, 7)];
 
     /// <summary>Returns the name that the operator uses for a member that it does not manage: a tilde and the member's
     /// ID in hexadecimal.</summary>
@@ -91,6 +91,9 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
         return originals is null || originals.Any(member => member.Id == report.Answer.Id);
     }
 
+    /// <summary>Combines the problems that keep the operator from taking over an etcd cluster into one value for the
+    /// planner. The first problem supplies the reason, and several problems are numbered in the message.</summary>
+    /// <param name="id">The ID of the etcd cluster; 0 if it is not known.</param>
     private static ObservedSource Summarize(ulong id, List<(BlockReason Kind, string Text)> found)
     {
         const int ShownMax = 32;
@@ -103,6 +106,10 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
         };
     }
 
+    /// <summary>Runs the checks that are needed only before the operator adds its first member to an etcd cluster that
+    /// it takes over, including the check of its own login. Returns the problems found.</summary>
+    /// <param name="originals">The etcd cluster's own members.</param>
+    /// <param name="reachable">One response from each of those members that has responded.</param>
     private async Task<List<(BlockReason, string)>> PreflightAsync(
         ClusterLayout layout, MemberListItem[] originals, QueryResult[] reachable, CancellationToken cancellationToken)
     {
@@ -170,10 +177,10 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
                 $"{RecordConverter.FormatId(id)}. Check spec.bootstrap.fromEtcd.endpoints.");
         }
 
-        QueryResult? unsupported = Array.Find(reachable, each => !IsKnown(each.Report!.Answer.Version));
+        QueryResult? unsupported = Array.Find(reachable, each => !IsSupported(each.Report!.Answer.Version));
         if (unsupported?.Report?.Answer is { } unknown)
         {
-            string known = string.Join(", ", Known.Select(version => version.ToString(fieldCount: 2)));
+            string known = string.Join(", ", SupportedVersions.Select(version => version.ToString(fieldCount: 2)));
             yield return (BlockReason.EtcdUnsupported,
                 $"The etcd cluster runs version {unknown.Version}, which cannot be adopted. " +
                 $"Supported versions: {known}.");
@@ -211,9 +218,9 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
             .Select(member => (BlockReason.EtcdUntrusted, $"The etcd cluster's peer URL {member.PeerUrl} {what}"));
     }
 
-    private static bool IsKnown(string version) =>
+    private static bool IsSupported(string version) =>
         Version.TryParse(version.Split('-', '+')[0], out Version? parsed) &&
-        Known.Any(known => known.Major == parsed.Major && known.Minor == parsed.Minor);
+        SupportedVersions.Any(known => known.Major == parsed.Major && known.Minor == parsed.Minor);
 
     private static MemberReport Rename(MemberReport report) =>
         report with { Answer = report.Answer with { Member = NameOf(report.Answer.Id) } };
@@ -246,9 +253,14 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
         IEnumerable<string> urls, TlsCredentials? trust, AddressRanges? ranges, CancellationToken cancellationToken) =>
         Task.WhenAll(urls.Select(url => AskAsync(new Uri(url), trust, ranges, cancellationToken)));
 
+    /// <summary>Asks one endpoint of the etcd cluster that the operator is taking over for its status and its member
+    /// list. A failed call is returned in the result, and not thrown.</summary>
+    /// <param name="trust">The CA and the client certificate for an HTTPS endpoint; null if there are none.</param>
+    /// <param name="ranges">The networks to which the operator may connect for this purpose; null allows all.</param>
     private async Task<QueryResult> AskAsync(
         Uri url, TlsCredentials? trust, AddressRanges? ranges, CancellationToken cancellationToken)
     {
+        // A leading tilde marks the name of a member that the operator does not manage.
         var endpoint = new MemberEndpoint($"~{url.Authority}", url, url.Host)
         {
             Trust = url.Scheme == "https" ? trust : null,
@@ -265,6 +277,10 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
         }
     }
 
+    /// <summary>Reads the CA and the optional client certificate with which the operator connects to the etcd cluster
+    /// that it takes over.</summary>
+    /// <returns>Either the credentials, or the problem with their Secret. Both are null if the spec names no
+    /// Secret.</returns>
     private async Task<(TlsCredentials? Trust, string? Problem)> ReadCredentialsAsync(
         ClusterLayout layout, EtcdSource spec, CancellationToken cancellationToken)
     {

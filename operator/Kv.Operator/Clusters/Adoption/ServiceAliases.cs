@@ -81,6 +81,10 @@ internal sealed class ServiceAliases(IKubernetesClient client)
     private static bool LeadsToClientPort(V1ServicePort port) =>
         KubernetesJson.SerializeToNode(port)["targetPort"]?.ToString() is "client" or "2379";
 
+    /// <summary>Makes a Service from spec.clientService.aliases lead to the cluster's members. A missing Service is
+    /// created. An existing Service gets the members' selector, and its original selector is saved in an annotation so
+    /// that it can be put back. Throws if the Service cannot be taken over, for example because the user has not handed
+    /// it over.</summary>
     private async Task TakeAsync(ClusterLayout layout, string name, CancellationToken cancellationToken)
     {
         V1Service wanted = SharedObjects.ClientService(layout);
