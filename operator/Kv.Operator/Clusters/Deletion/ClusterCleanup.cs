@@ -60,6 +60,10 @@ internal sealed class ClusterCleanup(IKubernetesClient client, ISnapshotEvents e
         return !isRestored;
     }
 
+    /// <summary>Deletes a claim of a deleted KvCluster together with its member's log claim, or labels the claim as
+    /// retained if there is a reason to keep its data.</summary>
+    /// <param name="reasonToKeep">Why the data must be kept; null if the caller knows no such reason.</param>
+    /// <returns>A description of what was done, from which the caller publishes an event.</returns>
     private async Task<ClusterAction> ReleaseAsync(
         ClusterLayout layout, V1PersistentVolumeClaim claim, string? reasonToKeep, CancellationToken cancellationToken)
     {

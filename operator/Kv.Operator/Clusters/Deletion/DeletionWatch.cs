@@ -61,6 +61,8 @@ public sealed class DeletionWatch(
         return !_canVerify;
     }
 
+    /// <summary>Handles a watch event. If a KvCluster, or a KvSnapshot whose file must go with it, was deleted without
+    /// a finalizer, this method remembers the object so that <see cref="AdvanceAsync"/> cleans up after it.</summary>
     public void Observe<TEntity>(EntityChange<TEntity> change)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
@@ -76,9 +78,13 @@ public sealed class DeletionWatch(
             return;
         TEntity last = KubernetesJson.Clone(change.New);
         last.Metadata.DeletionTimestamp ??= clock.GetUtcNow().UtcDateTime;
+
+        // A tombstone means that the watch missed the deletion itself, so this copy of the object may be out of date.
         _pending[last.Uid()] = new Deletion(last, change.IsTombstone);
     }
 
+    /// <summary>Whether the operator is still cleaning up after a deleted object with the same kind, namespace and name
+    /// as this new one.</summary>
     public bool IsPending<TEntity>(TEntity successor)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
         _pending.Any(each => each.Value.Entity is TEntity old && ObjectKey.Of(old) == ObjectKey.Of(successor));
@@ -113,6 +119,9 @@ public sealed class DeletionWatch(
         }
     }
 
+    /// <summary>Makes one attempt to clean up after a deleted object: the file of a KvSnapshot, or the pods and claims
+    /// of a KvCluster. The data is kept if the policy says so, or if the deletion may have been unintended.</summary>
+    /// <returns>Whether no further attempt is needed.</returns>
     private async Task<bool> CleanAsync(Deletion deletion, CancellationToken cancellationToken)
     {
         if (deletion.Entity is V1KvSnapshot snapshot)
