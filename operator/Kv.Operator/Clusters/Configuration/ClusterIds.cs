@@ -16,7 +16,9 @@ internal static class ClusterIds
     private const int SerialsMin = 64;
     private const int SerialsMax = 1000;
 
-    /// <summary>Whether a KvCluster with this name, namespace and UID formed the cluster with this ID.</summary>
+    /// <summary>Whether a KvCluster with this name, namespace and UID formed the cluster with this ID. As in etcd, the
+    /// ID is a hash of the first member's peer URL and of a token, which here is the UID. The first member's number and
+    /// scheme are not stored, so this method tries the possible values.</summary>
     public static bool WasFormedBy(ulong clusterId, ClusterLayout layout, string uid)
     {
         int lastSerial = Math.Clamp(layout.Cluster.Status?.NextMember ?? 0, SerialsMin, SerialsMax);
@@ -30,6 +32,8 @@ internal static class ClusterIds
         return false;
     }
 
+    /// <summary>Computes the ID that etcd gives to a new cluster of one member, from that member's peer URL and the
+    /// initial cluster token.</summary>
     [SuppressMessage("Security", "CA5350", Justification = "etcd derives its IDs with SHA-1.")]
     private static ulong Derive(string peerUrl, string token)
     {

@@ -201,6 +201,9 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
 
     public string HostOf(string member) => $"{member}.{PeerService}.{Namespace}.svc.{defaults.ClusterDomain}";
 
+    /// <summary>Returns the pull policy for a container with this image, which is normally the spec's. IfNotPresent
+    /// becomes Never for an image of the default repository if the operator is set not to pull those. The project
+    /// publishes nothing under that name, so a pull could fetch a stranger's image.</summary>
     public string PullPolicyOf(string image)
     {
         bool mustBeOnNode = !defaults.PullsDefaultImage &&
@@ -242,6 +245,8 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
     public IReadOnlyList<string> ExtraNames() =>
         [.. Tls?.Client?.ExtraNames ?? [], .. (Spec.ClientService?.Aliases ?? []).SelectMany(NamesOf)];
 
+    /// <summary>Whether a KvCluster is a standby, which replays the backed-up log of a cluster at another site and
+    /// serves no clients. A cluster that has formed, and so has an ID, is never a standby.</summary>
     public static bool IsStandbyCluster(V1KvCluster each)
     {
         bool hasFormed = each.Status?.ClusterId is not null;
@@ -283,6 +288,7 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
         [Names.Cluster] = Name,
     };
 
+    /// <summary>Returns the labels that mark an object as created by the operator for a cluster of this name.</summary>
     public Dictionary<string, string> Labels() => new()
     {
         [Names.AppName] = Names.AppNameValue,
@@ -301,6 +307,8 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
         OwnerReferences = [cluster.MakeOwnerReference()],
     };
 
+    /// <summary>Returns the DNS names by which pods can reach a Service of this namespace, for use in
+    /// certificates.</summary>
     private string[] NamesOf(string service) =>
     [
         service,

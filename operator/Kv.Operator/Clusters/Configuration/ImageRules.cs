@@ -82,6 +82,8 @@ public sealed record ImageRules(string? Named, string? Settled, string Default)
     /// roll back a bad image, and no member goes back to an image that is older than the recorded one.</summary>
     public string? Settle(PlanContext context)
     {
+        // WayBackOf returns the earlier settings to which a member would return after a failure. It returns null once
+        // the member has worked with the desired settings.
         bool HasServed(MemberContext member) =>
             member is { IsUpdated: true, IsHealthy: true } && context.Rollout.WayBackOf(member) is null;
         bool isDone = context.HasFormed && context.Members.All(HasServed);

@@ -73,6 +73,11 @@ internal static class MemberSettings
     public static string[] Differences(string one, string other) =>
         [.. Differences("spec", JsonNode.Parse(one), JsonNode.Parse(other), depth: 2)];
 
+    /// <summary>Returns the paths of the fields in which two JSON values differ, so that the status can name what a
+    /// user has changed.</summary>
+    /// <param name="path">The path of the two values themselves.</param>
+    /// <param name="depth">How many more levels to descend. A deeper difference is reported by the path of its
+    /// ancestor.</param>
     private static IEnumerable<string> Differences(string path, JsonNode? one, JsonNode? other, int depth)
     {
         if (JsonNode.DeepEquals(one, other))
@@ -86,6 +91,9 @@ internal static class MemberSettings
         return keys.SelectMany(key => Differences($"{path}.{key}", one?[key], other?[key], depth - 1));
     }
 
+    /// <summary>Returns a copy of a spec in which the listed fields have the values that were stored earlier. Returns
+    /// null if nothing was stored, or if it cannot be read.</summary>
+    /// <param name="stored">The earlier values, as JSON from the KvCluster's status.</param>
     private static KvClusterSpec? Overlay(string[] fields, string? stored, KvClusterSpec spec)
     {
         try

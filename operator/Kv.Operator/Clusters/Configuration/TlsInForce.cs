@@ -22,6 +22,8 @@ internal static class TlsInForce
     public static TlsRecord? Recorded(KvClusterStatus? status) =>
         status?.Tls is { Client: { } client, Peer: { } peer } ? new TlsRecord(Read(client), Read(peer)) : null;
 
+    /// <summary>Converts a port's TLS mode, and the step of any change of its certificate issuer, to its entry in
+    /// status.tls.</summary>
     public static KvPortStatus Write(TlsState state) => new()
     {
         Mode = state.Mode.ToString(),
@@ -42,6 +44,8 @@ internal static class TlsInForce
         return settings is { Client: null, Peer: null } ? null : settings;
     }
 
+    /// <summary>Whether the spec takes a port's certificates from another issuer or Secret than the one that the status
+    /// records as in use. Turning TLS on or off does not count.</summary>
     public static bool HasNewIssuer(V1KvCluster cluster, TlsPort port)
     {
         string? wanted = SourceOf(cluster.Spec.Tls, port);
@@ -49,6 +53,11 @@ internal static class TlsInForce
         return wanted is not null && before is not null && wanted != before;
     }
 
+    /// <summary>Chooses whether the spec's TLS settings or the earlier ones apply to a port. The earlier settings stay
+    /// in force while TLS is being turned off, and during a change of the issuer until the members are to trust the new
+    /// issuer too. Returns null if the port needs no certificates.</summary>
+    /// <param name="wanted">The port's settings in the spec; null if the spec wants no TLS there.</param>
+    /// <param name="before">The port's settings that the status records.</param>
     private static T? Choose<T>(T? wanted, T? before, TlsState state, bool hasNewIssuer)
         where T : class
     {
@@ -58,6 +67,8 @@ internal static class TlsInForce
         return keepsOldIssuer ? before : wanted;
     }
 
+    /// <summary>Returns a text that identifies where a port's certificates come from; null if the settings have no TLS
+    /// for that port.</summary>
     private static string? SourceOf(TlsSpec? tls, TlsPort port) => (port, tls) switch
     {
         (TlsPort.Client, { Client: { } side }) => SourceOf(side.Issuer, side.SecretName, side.IssuerRef),
@@ -65,6 +76,8 @@ internal static class TlsInForce
         _ => null,
     };
 
+    /// <summary>Returns a text that identifies where a port's certificates come from, so that a change of the issuer
+    /// can be detected. The text is empty for the operator's own CA.</summary>
     private static string SourceOf(CertificateIssuer issuer, string? secret, IssuerReference? reference) =>
         issuer switch
         {

@@ -27,6 +27,7 @@ public sealed class CronSchedule
     private readonly CronField _weekdays;
     private readonly TimeZoneInfo _zone;
 
+    /// <summary>Parses the five fields of a cron schedule. As in cron, both 0 and 7 mean Sunday.</summary>
     private CronSchedule(string[] fields, TimeZoneInfo zone)
     {
         _minutes = CronField.Parse("minute", fields[0], 0, 59);
@@ -38,6 +39,7 @@ public sealed class CronSchedule
         _zone = zone;
     }
 
+    /// <summary>Parses a cron schedule, and checks that it runs on some date.</summary>
     /// <param name="text">The five fields.</param>
     /// <param name="timeZone">An IANA time zone name; null for UTC.</param>
     /// <exception cref="FormatException">The schedule is invalid. The message is meant for users.</exception>
