@@ -33,6 +33,8 @@ public static class AuthorityLoss
     internal static void RecordLoss(V1Secret authority, DateTimeOffset now) =>
         authority.SetAnnotation(NoticedAt, now.ToString("u", CultureInfo.InvariantCulture));
 
+    /// <summary>Tells the cluster's owner that the CA's Secret was deleted and that the operator has created a new CA,
+    /// so that the owner updates any copies of the client Secrets.</summary>
     /// <returns>The report of a lost CA for the status; null unless the Secret records such a loss within the last
     /// day.</returns>
     internal static Assessment? Of(V1Secret authority, AuthorityState state, DateTimeOffset now)
@@ -51,6 +53,8 @@ public static class AuthorityLoss
                 "OldAuthorityDropped", $"{loss} Certificates from an earlier CA no longer work. {Advice}");
     }
 
+    /// <summary>Splits a PEM bundle into its certificates, each in PEM. Returns none if the bundle is
+    /// malformed.</summary>
     private static IEnumerable<string> CertificatesIn(string bundle)
     {
         var certificates = new X509Certificate2Collection();

@@ -17,7 +17,8 @@ public static class AuthorityPlan
     public static bool IsDue(IssuedCertificate certificate, DateTimeOffset now) =>
         now >= certificate.NotBefore + ((certificate.NotAfter - certificate.NotBefore) * 2 / 3);
 
-    /// <summary>Returns the state after the next CA rotation step, or the same state if no step is due.</summary>
+    /// <summary>Returns the state after the next CA rotation step, or the same state if no step is due. A rotation
+    /// first makes everyone trust the new CA, then lets the new CA sign, and finally drops the old CA.</summary>
     /// <param name="isKnown">Whether all of the cluster's Secrets already reflect <paramref name="state"/>. The delay
     /// before the next step starts only then, because the processes that use a Secret which was written late would
     /// otherwise be unable to connect to the rest.</param>
@@ -33,6 +34,8 @@ public static class AuthorityPlan
         TimeSpan settling,
         Func<IssuedCertificate> make)
     {
+        // "Steady" means that no rotation is in progress. During a rotation, the delay starts again as long as a Secret
+        // lacks the present CAs.
         if (!state.IsSteady && !isKnown)
             return state with { StepAt = now };
         bool isSettled = now - state.StepAt >= settling;

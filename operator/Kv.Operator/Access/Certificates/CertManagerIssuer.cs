@@ -23,7 +23,8 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
 
     private static readonly string[] Usages = ["digital signature", "server auth", "client auth"];
 
-    /// <summary>Creates or updates a Certificate.</summary>
+    /// <summary>Creates or updates the Certificate object that asks cert-manager to issue a certificate into a Secret.
+    /// This method does not wait for the Secret.</summary>
     /// <param name="secret">The name of both the Secret and the Certificate.</param>
     /// <param name="names">The host names and IP addresses for which the certificate must be valid.</param>
     /// <exception cref="BlockedException">cert-manager is not installed, or a Certificate with that name has another
@@ -45,6 +46,7 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
                 "Delete it, or give the KvCluster another name.");
         }
 
+        // cert-manager would overwrite an existing Secret, so a Secret that holds a KvUser's credentials is refused.
         if (existing is null)
             UserSecretGuard.Refuse(await client.GetAsync<V1Secret>(secret, layout.Namespace, cancellationToken));
         string name = await ChooseNameAsync(layout, secret, subject, existing, cancellationToken);
@@ -60,14 +62,15 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
         }
     }
 
-    /// <summary>Deletes the Certificate objects of the ports whose issuer is no longer cert-manager, because
-    /// cert-manager would otherwise overwrite the new issuer's Secrets. Such leftover Certificates are looked for only
-    /// during a change of issuer, or while a port does not use TLS yet, because they can remain only from the former
-    /// issuer or from before TLS was turned off.</summary>
+    /// <summary>Deletes the Certificate objects of the members' ports (peer or client) whose issuer is no longer
+    /// cert-manager, because cert-manager would otherwise overwrite the new issuer's Secrets. Such leftover
+    /// Certificates are looked for only during a change of issuer, or while a port does not use TLS yet, because they
+    /// can remain only from the former issuer or from before TLS was turned off.</summary>
     /// <param name="holdsUsers">Whether clients must keep their present certificates for now. If so, the Certificates
     /// of the clients are not deleted.</param>
     public async Task ReleaseAsync(ClusterLayout layout, bool holdsUsers, CancellationToken cancellationToken)
     {
+        // Step is the present step of a change from one certificate issuer to another.
         static bool IsChanging(TlsState state) => state.Step != IssuerStep.None || !state.UsesTls;
 
         List<(string Name, CertificateIssuer Issuer)> leftovers = [];
@@ -124,8 +127,9 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
         }
     }
 
-    /// <summary>Makes the cluster the owner of a Secret that cert-manager has written. Returns false, and changes
-    /// nothing, if the Secret belongs to a KvUser.</summary>
+    /// <summary>Makes the cluster the owner of a Secret that cert-manager has written, so that the operator's own CA
+    /// may write that Secret once cert-manager is no longer the issuer. Returns false, and changes nothing, if the
+    /// Secret belongs to a KvUser.</summary>
     private static bool TakeOver(ClusterLayout layout, V1Secret secret)
     {
         if (UserSecretGuard.ProblemOf(secret) is not null)
@@ -138,10 +142,11 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
         return true;
     }
 
-    /// <summary>Chooses the common name for a Certificate: the usual name, or the form that is a valid host name. A
-    /// name that has been issued must not change, because a common name may be an etcd user. So the host name is chosen
-    /// only if it is in use already, or if the issuer has refused the usual name and no certificate has been issued
-    /// yet.</summary>
+    /// <summary>Chooses the common name for a Certificate: the usual name, such as "demo peer", or the form that is a
+    /// valid host name, such as "demo-peer", which some issuers demand. A name that has been issued must not change,
+    /// because a common name may be an etcd user. So the host name is chosen only if it is in use already, or if the
+    /// issuer has refused the usual name and no certificate has been issued yet.</summary>
+    /// <param name="existing">The Certificate object as it is now; null if there is none yet.</param>
     private async Task<string> ChooseNameAsync(
         ClusterLayout layout,
         string secret,
@@ -164,6 +169,8 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
         return mayChange || issuedName == subject.AsHostName ? subject.AsHostName : subject.Usual;
     }
 
+    /// <summary>Returns the common name of the certificate in a TLS Secret; null if the Secret, a readable certificate
+    /// or the name is missing.</summary>
     private static string? CommonNameIn(V1Secret? secret)
     {
         if (secret?.Data is not { } data || !data.TryGetValue("tls.crt", out byte[]? pem))
@@ -179,6 +186,11 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
         }
     }
 
+    /// <summary>Builds the Certificate object that asks cert-manager for an ECDSA certificate for both server and
+    /// client authentication, with a new key at each renewal.</summary>
+    /// <param name="secret">The name of both the Certificate and the Secret that cert-manager writes.</param>
+    /// <param name="subject">The certificate's common name.</param>
+    /// <param name="names">The host names and IP addresses for which the certificate must be valid.</param>
     private static V1Certificate Build(
         ClusterLayout layout,
         string secret,

@@ -40,6 +40,9 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     // most half the delay between steps.
     private TimeSpan Recheck => Settling / 2 < RecheckAfter ? Settling / 2 : RecheckAfter;
 
+    /// <summary>Issues or renews a cluster's certificates as needed, and returns the operator's TLS credentials and the
+    /// facts for the status. The result is cached for a while, so that most reconcile passes read no Secrets.</summary>
+    /// <param name="mayChange">If false, the certificates are only read, and nothing is issued or renewed.</param>
     public async Task<ClusterCertificates> PrepareAsync(
         ClusterLayout layout, bool mayChange, CancellationToken cancellationToken)
     {
@@ -49,10 +52,10 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
 
         // A cached result counts only for the same generation, rotation annotation and TLS state, because a change of
         // any of these may require new certificates.
-        string request =
+        string cacheKey =
             $"{layout.Cluster.Generation()} {layout.Cluster.GetAnnotation(Names.RotateAuthority)} {layout.TlsState}";
         CachedCheck? cached = _cache.GetValueOrDefault(layout.Uid);
-        if (cached is not null && cached.Request == request && IsRecent(cached, layout))
+        if (cached is not null && cached.Request == cacheKey && IsRecent(cached, layout))
             return cached.Certificates;
 
         (ClusterCertificates certificates, bool isSteady, string bundle) =
@@ -68,7 +71,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         // The result for a new cluster, which has no phase yet, is not cached. The cluster's Service is created right
         // after its first certificates, and the Service's addresses must then be added to them.
         if (mayChange && layout.Cluster.Status?.Phase is not null)
-            _cache[layout.Uid] = new CachedCheck(request, clock.GetUtcNow(), certificates, isSteady, bundle);
+            _cache[layout.Uid] = new CachedCheck(cacheKey, clock.GetUtcNow(), certificates, isSteady, bundle);
         return certificates;
     }
 
@@ -76,6 +79,8 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     /// cluster's Secrets again.</summary>
     private bool IsRecent(CachedCheck known, ClusterLayout layout)
     {
+        // A running cluster without a pending change of its certificates is checked rarely. Pace spreads those checks
+        // over time if the operator manages many clusters.
         DateTimeOffset due = known.IsSteady && layout.Cluster.Status?.Phase == "Running"
             ? layout.Defaults.Pace.NextRead(layout.Uid, known.At, RecheckAtRestAfter)
             : known.At + Recheck;
@@ -95,6 +100,9 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         AuthorityState? authority = stored is null ? null : AuthoritySecretFormat.Read(stored);
         if (mayChange)
             await AskCertManagerAsync(layout, tls, cancellationToken);
+
+        // Three certificates are involved: "peer" is what members present to each other, "member" is what they present
+        // to clients, and "user" is a client certificate that any application may use.
         V1Secret? peer = await ForPeersAsync(layout, tls, authority, mayChange, cancellationToken);
         ServiceAddresses addresses = await ServiceAddresses.ReadAsync(client, layout, cancellationToken);
         (V1Secret? member, V1Secret? user) =
@@ -108,6 +116,9 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         V1Secret? operatorUser = await ReadOperatorUserAsync(layout, isRequired: mayChange, cancellationToken);
         DateTimeOffset? earliestExpiry =
             new[] { peer, member, user, operatorUser }.Select(TlsSecrets.ValidateAndGetExpiry).Min();
+
+        // A bridge is the temporary Secret that members mount while a port's issuer changes, so that they trust the CAs
+        // of both issuers.
         Dictionary<TlsPort, V1Secret> bridges = [];
         foreach ((TlsPort port, V1Secret? issued) in new[] { (TlsPort.Client, member), (TlsPort.Peer, peer) })
         {
@@ -130,6 +141,10 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     /// operator uses its own user's certificate if it has such a user, and otherwise the members' certificate.
     /// </summary>
     /// <param name="bridge">The Secret that members mount while the certificate issuer changes; otherwise null.</param>
+    /// <param name="operatorUser">The Secret with the client certificate that the spec assigns to the operator; null if
+    /// there is none.</param>
+    /// <param name="member">The Secret with the certificate that members present to clients; null if there is
+    /// none.</param>
     private static TlsCredentials? CredentialsOfOperator(V1Secret? operatorUser, V1Secret? member, V1Secret? bridge)
     {
         if (bridge is null)
@@ -173,8 +188,15 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
             authority, mayChange, cancellationToken);
     }
 
-    /// <summary>Returns the Secrets with the members' server certificate and, if the operator issues one, the client
-    /// certificate.</summary>
+    /// <summary>Returns the Secrets with the members' server certificate and, if the operator issues one, the general
+    /// client certificate for applications. The certificates that the operator issues are first created or renewed, if
+    /// <paramref name="mayChange"/> is true.</summary>
+    /// <param name="addresses">The addresses of the cluster's Service, for which the server certificate must be valid
+    /// too.</param>
+    /// <param name="authority">The operator's own CA; null if there is none.</param>
+    /// <returns>Both are null without client TLS, and if the Secrets are only read and the members do not mount the
+    /// issuer's Secret. <c>User</c> is also null while clients must keep their certificates during a change of
+    /// issuer.</returns>
     private async Task<(V1Secret? Member, V1Secret? User)> ForClientsAsync(
         ClusterLayout layout,
         ServiceAddresses addresses,
@@ -205,6 +227,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     private async Task IssueForUsersAsync(
         ClusterLayout layout, AuthorityState? authority, CancellationToken cancellationToken)
     {
+        // Early in a change of issuer, clients must keep their present certificates, so none are issued.
         foreach (string user in MustKeepClientSecrets(layout) ? [] : layout.Users)
         {
             var subject = CommonName.OfUser(user);
@@ -261,7 +284,8 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     }
 
     /// <summary>Returns the Secret that the user supplies for a port. If that Secret was deleted during a change of
-    /// issuer, another Secret that can stand in for it is returned. Throws if there is no complete Secret.</summary>
+    /// issuer, a substitute is returned: the temporary Secret that members mount during the change, or the new issuer's
+    /// Secret. Throws if there is no complete Secret.</summary>
     private async Task<V1Secret> ProvidedAsync(ClusterLayout layout, TlsPort port, CancellationToken token)
     {
         string name = port == TlsPort.Client ? layout.ClientTlsSecret : layout.PeerTlsSecret;
@@ -303,6 +327,8 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
 
         string handledRotation = secret.GetAnnotation(Names.RotateAuthority) ?? "";
         AuthorityState state = AuthoritySecretFormat.Read(secret);
+
+        // A step of a rotation is "distributed" once every Secret that the CA issues has the CA bundle of that step.
         bool isDistributed = state.IsSteady || await IsDistributedAsync(layout, state, cancellationToken);
         bool isRequested = requestedRotation != handledRotation;
         AuthorityState next = AuthorityPlan.Step(state, isDistributed, isRequested, clock.GetUtcNow(), Settling, Make);
@@ -324,6 +350,8 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     private async Task<V1Secret> CreateAuthorityAsync(
         ClusterLayout layout, IssuedCertificate made, string requestedRotation, CancellationToken cancellationToken)
     {
+        // The certificate of a lost CA survives in the operator's cache, and in the ca.crt of the Secrets that it
+        // issued.
         List<string> bundles = [_cache.GetValueOrDefault(layout.Uid)?.Bundle ?? ""];
         foreach (string name in IssuedSecrets(layout))
         {
@@ -357,7 +385,8 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     ];
 
     /// <summary>Whether all Secrets that the CA issues, including those of KvUsers, reflect the present step of its
-    /// rotation. Secrets are written atomically, so comparing their CA bundle is enough.</summary>
+    /// rotation. Secrets are written atomically, so comparing their CA bundle is enough. The rotation must not take its
+    /// next step before that.</summary>
     private async Task<bool> IsDistributedAsync(
         ClusterLayout layout, AuthorityState state, CancellationToken cancellationToken)
     {
@@ -368,6 +397,8 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
                 return false;
         }
 
+        // The controller for KvUsers writes their Secrets, and reports in the status which CA bundle they all have. The
+        // value is null if the CA issues nothing for KvUsers.
         string? usersFingerprint = layout.Cluster.Status?.Auth?.Authority;
         return usersFingerprint is null || usersFingerprint == state.Fingerprint();
     }
@@ -395,7 +426,9 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
 
         IssuedCertificate leaf = authority.Signer.Issue(
             subject.Usual, names, clock.GetUtcNow(), AuthorityPlan.LeafLife, RandomNumberGenerator.GetBytes(16));
-        bool isOnlyBundleNew = secret is not null && IsLeafGood(secret, names, authority);
+
+        // If only the trusted CAs have changed, the Secret keeps its certificate and key, and gets just the new ca.crt.
+        bool isOnlyBundleNew = secret is not null && CanKeepCertificate(secret, names, authority);
         if (isOnlyBundleNew)
             leaf = new IssuedCertificate(secret!.Text(TlsSecrets.CertificateKey), secret!.Text(TlsSecrets.PrivateKey));
         V1Secret desired = TlsSecrets.Build(layout, name, new Dictionary<string, string>
@@ -421,9 +454,9 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     }
 
     private bool IsUpToDate(V1Secret secret, IReadOnlyList<string> names, AuthorityState authority) =>
-        secret.Text(TlsSecrets.AuthorityKey) == authority.Bundle() && IsLeafGood(secret, names, authority);
+        secret.Text(TlsSecrets.AuthorityKey) == authority.Bundle() && CanKeepCertificate(secret, names, authority);
 
-    private bool IsLeafGood(V1Secret secret, IReadOnlyList<string> names, AuthorityState authority)
+    private bool CanKeepCertificate(V1Secret secret, IReadOnlyList<string> names, AuthorityState authority)
     {
         var leaf = new IssuedCertificate(secret.Text(TlsSecrets.CertificateKey), secret.Text(TlsSecrets.PrivateKey));
         return authority.StillServes(leaf, names, clock.GetUtcNow());

@@ -77,7 +77,8 @@ public sealed record IssuedCertificate(string Certificate, string Key)
         return new IssuedCertificate(made.ExportCertificatePem(), key.ExportPkcs8PrivateKeyPem());
     }
 
-    /// <summary>Whether this certificate was issued by the given CA for the given names.</summary>
+    /// <summary>Whether this certificate was issued by the given CA for the given names. The validity dates are not
+    /// checked. A wildcard name is tested with a sample host name.</summary>
     public bool IsBy(IssuedCertificate authority, IEnumerable<string> names)
     {
         using var own = X509Certificate2.CreateFromPem(Certificate);
@@ -94,6 +95,8 @@ public sealed record IssuedCertificate(string Certificate, string Key)
         return new DateTimeOffset(read(certificate).ToUniversalTime());
     }
 
+    /// <summary>Builds a certificate's extension for subject alternative names from a mix of host names and IP
+    /// addresses.</summary>
     private static X509Extension AlternativeNames(IEnumerable<string> names)
     {
         var builder = new SubjectAlternativeNameBuilder();

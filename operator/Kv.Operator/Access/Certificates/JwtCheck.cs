@@ -35,12 +35,16 @@ internal static class JwtCheck
         }
     }
 
-    /// <summary>Checks whether etcd may have signed a JWT with the key that the new members would get.</summary>
+    /// <summary>Checks whether etcd may have signed a JWT with the key that the new members would get. This is asked
+    /// before the operator's members join a running etcd cluster, because members with another key would reject etcd's
+    /// tokens.</summary>
     /// <param name="key">The key in PEM, or the shared secret for an HMAC method.</param>
     /// <returns>True if the token's signature was made with the key. Also true for any EdDSA token, because .NET cannot
     /// verify that method.</returns>
     public static bool MayHaveSigned(byte[] key, string token)
     {
+        // A method such as RS256 names the algorithm in two letters, and then the size of the hash. Five spaces stand
+        // for an unknown method, which matches no algorithm below.
         string method = MethodOf(token) ?? "     ";
         var hash = new HashAlgorithmName($"SHA{method[2..]}");
         int dot = token.LastIndexOf('.');

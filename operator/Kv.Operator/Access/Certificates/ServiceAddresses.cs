@@ -13,6 +13,9 @@ internal sealed record ServiceAddresses(IReadOnlyList<string> All, bool AreFinal
 {
     private static readonly string[] Loopback = ["127.0.0.1", "::1"];
 
+    /// <summary>Reads the addresses that the members' server certificate must cover besides their DNS names: loopback,
+    /// and the cluster IPs and load balancer addresses of the client Service. The list is empty unless the operator's
+    /// own CA issues that certificate.</summary>
     public static async Task<ServiceAddresses> ReadAsync(
         IKubernetesClient client, ClusterLayout layout, CancellationToken cancellationToken)
     {

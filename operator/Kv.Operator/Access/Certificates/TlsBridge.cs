@@ -24,8 +24,9 @@ internal sealed class TlsBridge(IKubernetesClient client, TimeProvider clock)
             ? time
             : default;
 
-    /// <summary>Creates or updates a port's bridge Secret for the present step of a change of certificate issuer.
-    /// Members mount that temporary Secret during the change, because it can hold the CAs of both issuers.</summary>
+    /// <summary>Creates or updates the "bridge" Secret of the members' client port or peer port for the present step of
+    /// a change of certificate issuer. Members mount that temporary Secret during the change, because it can hold the
+    /// CAs of both issuers.</summary>
     /// <param name="issued">The Secret of the issuer that applies in the present step. If this is null, the bridge is
     /// only read.</param>
     /// <returns>The bridge Secret. Null if the port's issuer is not changing, or if the bridge is only read and does
@@ -45,6 +46,8 @@ internal sealed class TlsBridge(IKubernetesClient client, TimeProvider clock)
         TlsSecrets.RefuseForeign(before, layout);
         if (issued is null)
             return before;
+
+        // In the step Trusting, the bridge gains the new issuer's CA, so the Secret must really be the new issuer's.
         if (state.Step == IssuerStep.Trusting)
             RequireNewIssuer(layout, port, issued);
 
@@ -72,6 +75,9 @@ internal sealed class TlsBridge(IKubernetesClient client, TimeProvider clock)
         ClusterLayout layout, TlsPort port, string former, CancellationToken token)
     {
         TlsState state = layout.TlsState.Of(port);
+
+        // The former Secret is needed only before the change begins, and in its first step, which copies that Secret to
+        // the bridge.
         bool needsFormer = state is { UsesTls: true, Step: IssuerStep.None or IssuerStep.Copying };
         if (!needsFormer || !TlsInForce.HasNewIssuer(layout.Cluster, port))
             return null;
@@ -99,6 +105,9 @@ internal sealed class TlsBridge(IKubernetesClient client, TimeProvider clock)
     /// <param name="before">The existing bridge Secret; null if there is none yet.</param>
     private static Dictionary<string, byte[]> DataOf(IssuerStep step, V1Secret issued, V1Secret? before)
     {
+        // The steps are: Copying, which copies the old issuer's Secret; Trusting, which adds the new CA; and the later
+        // steps, which use the new certificate. "start" supplies the CAs that are trusted so far, and "leaf" supplies
+        // the certificate and key.
         V1Secret start = step <= IssuerStep.Copying ? issued : before ?? issued;
         V1Secret leaf = step == IssuerStep.Trusting ? start : issued;
         string trusted = start.Text(Authorities);

@@ -86,6 +86,7 @@ internal static class TlsSecrets
         Data = texts.ToDictionary(text => text.Key, text => Encoding.UTF8.GetBytes(text.Value)),
     };
 
+    /// <summary>Whether the Secret's value under the given key is valid PEM with at least one certificate.</summary>
     private static bool HasCertificate(V1Secret leaf, string key)
     {
         var certificates = new X509Certificate2Collection();

@@ -33,6 +33,7 @@ internal sealed record LoginSecret(string Name)
         _ => Generated(layout, GeneratedLogins.SnapshotSecret(layout)),
     };
 
+    /// <summary>Reads the etcd login from the given Secret.</summary>
     /// <returns>The user name and the password; null if the Secret is missing or incomplete, or belongs to a
     /// KvUser.</returns>
     public (string User, string Password)? Read(V1Secret? secret) =>
@@ -61,6 +62,8 @@ internal sealed record LoginSecret(string Name)
 
     /// <summary>Returns two environment variables with the given names, which pass the user name and the password to a
     /// container.</summary>
+    /// <param name="ofUser">The name of the variable for the user name.</param>
+    /// <param name="ofPassword">The name of the variable for the password.</param>
     /// <param name="isOptional">Whether the container may start although the Secret or its keys are missing.</param>
     public V1EnvVar[] Variables(string ofUser, string ofPassword, bool isOptional)
     {

@@ -18,12 +18,13 @@ internal sealed class AuthMemory
     public (string? Cluster, ulong Revision, bool IsEnabled) State { get; set; }
 
     /// <summary>The time since which the Secret of every KvUser has been read at least once. It decides when the
-    /// Secrets are read again. Null if the last pass has left work undone, or has found a problem.</summary>
+    /// Secrets are read again. Null if the last pass over the cluster's KvUsers has left work undone, or has found a
+    /// problem.</summary>
     public DateTimeOffset? CheckedSince { get; set; }
 
-    /// <summary>The TLS credentials and the login with which the operator connected in the last complete pass. If they
-    /// change, another full pass is needed, because the KvUsers' Secrets contain that CA bundle, and etcd must have
-    /// that password.</summary>
+    /// <summary>The TLS credentials and the login with which the operator connected in the last pass that checked all
+    /// KvUsers of the cluster. If they change, another full pass is needed, because the KvUsers' Secrets contain that
+    /// CA bundle, and etcd must have that password.</summary>
     public (TlsCredentials? Trust, MemberLogin? Login) CheckedWith { get; set; }
 
     /// <summary>The etcd users of the operator and its Jobs, as they were last set up in etcd; null if they have not

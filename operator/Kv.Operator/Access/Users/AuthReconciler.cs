@@ -40,6 +40,8 @@ public sealed class AuthReconciler(
 
     public void Forget(V1KvCluster cluster) => _memories.TryRemove(cluster.Uid(), out _);
 
+    /// <summary>Makes a cluster's etcd users match its KvUsers, and turns authentication on or off as the spec asks.
+    /// The result, or the reason for a wait, is written to the statuses of the cluster and of the KvUsers.</summary>
     /// <param name="users">The cluster's KvUsers, without those that are being deleted.</param>
     /// <returns>The delay after which the cluster's users should be reconciled again.</returns>
     public async Task<TimeSpan> ReconcileAsync(
@@ -73,6 +75,7 @@ public sealed class AuthReconciler(
         if (RoutineWork.IsCurrent && await IsUnchangedAsync(layout, cancellationToken))
             return defaults.Pace.BetweenPolls(Heartbeat);
 
+        // Clearing CheckedSince keeps later passes from being skipped until a full pass has succeeded.
         _memories.GetValueOrDefault(layout.Uid)?.CheckedSince = null;
         TimeSpan pause = WhileWaiting;
         try
@@ -84,6 +87,10 @@ public sealed class AuthReconciler(
             or KubernetesException { IsRefusal: true })
         {
             status.Message = exception.Message;
+
+            // "Pending" means a wait that usually ends soon, such as for the first member. Other problems are retried
+            // more slowly, and so is a standby, which has no members until it takes over from the cluster that it
+            // follows.
             bool isPending = exception is UserProblemException { Reason: UserStatus.Pending };
             if (!isPending || layout.IsStandby)
                 pause = Heartbeat / 2;
@@ -101,8 +108,12 @@ public sealed class AuthReconciler(
     {
         if (_memories.GetValueOrDefault(layout.Uid) is not { } memory || IsRereadDue(layout, memory))
             return false;
+
+        // The pass is skipped only for a cluster with no work in progress, and with a voting member to ask.
         if (!layout.Cluster.IsSettled() || clusters.VoterOf(layout.Cluster) is not { } member)
             return false;
+
+        // New TLS credentials or a new login of the operator must reach the KvUsers' Secrets and etcd.
         if (memory.CheckedWith != (member.Trust, member.Login))
             return false;
         try
@@ -124,17 +135,22 @@ public sealed class AuthReconciler(
         ClusterLayout layout, AuthStatusResponse auth) =>
         ($"{layout.Cluster.Status.ClusterId} {layout.TlsState.Client}", auth.AuthRevision, auth.Enabled);
 
-    /// <summary>Runs a full pass: sets up the operator's own users, then the KvUsers, and finally turns authentication
-    /// on or off if the spec asks for that. Returns the delay until the next pass.</summary>
+    /// <summary>Makes etcd's users and roles match the spec. It sets up the etcd users of the operator and its Jobs,
+    /// then the KvUsers, and finally turns authentication on or off if the spec asks for that. Returns the delay until
+    /// the next pass.</summary>
+    /// <param name="status">The cluster's status.auth, which this method updates and the caller saves.</param>
     private async Task<TimeSpan> ApplyAsync(
         ClusterLayout layout, IReadOnlyList<V1KvUser> users, KvAuthStatus status, CancellationToken cancellationToken)
     {
         await GeneratedLogins.CreateAsync(client, layout, cancellationToken);
+
+        // A standby only replays another cluster's backups, and has no members until it is promoted to replace that
+        // cluster.
         if (layout.IsStandby)
             return await PrepareStandbyAsync(layout, users, status, cancellationToken);
 
-        // A newly promoted standby is sealed against all writes, including changes to users. The next attempt comes
-        // soon, because clients need their passwords as soon as the seal is lifted.
+        // A newly promoted standby is at first "sealed": it refuses all writes, including changes to users. The next
+        // attempt comes soon, because clients need their passwords as soon as the seal is lifted.
         if (clusters.ViewOf(layout.Cluster) is { } view && PromotionRules.HasPromotionSeal(view))
             return WhileWaiting;
 
@@ -152,6 +168,8 @@ public sealed class AuthReconciler(
         var store = new AuthStoreClient(calls, member, cancellationToken);
         AuthStatusResponse before = await store.StatusAsync();
         (string? Cluster, ulong Revision, bool IsEnabled) state = StateOf(layout, before);
+
+        // The memory says which users have been checked. It is discarded if another client has changed users or roles.
         AuthMemory memory = _memories.AddOrUpdate(
             layout.Uid, _ => new AuthMemory(), (_, known) => known.State == state ? known : new AuthMemory());
 
@@ -168,6 +186,9 @@ public sealed class AuthReconciler(
             Reserved = ReservedIn(layout, own, member.Login),
         };
         bool isDone = await pass.RunAsync(users, cancellationToken);
+
+        // Each of the operator's own changes has raised etcd's auth revision by one. Any other revision in the next
+        // pass therefore shows a change by another client.
         memory.State = state with { Revision = before.AuthRevision + store.Changes };
         if (!isDone)
             return WhileWorking;
@@ -177,6 +198,7 @@ public sealed class AuthReconciler(
         status.Authority = users.Count > 0 ? issuer.Authority?.Fingerprint() : null;
         if (layout.Spec.Auth?.Enabled is not { } isOn || isOn == before.Enabled)
         {
+            // Authentication needs no switching, so all work is done. These two values let later passes be skipped.
             memory.CheckedSince = memory.OldestCheck(clock.GetUtcNow());
             memory.CheckedWith = (member.Trust, member.Login);
             return IsRereadDue(layout, memory) ? Heartbeat : defaults.Pace.BetweenPolls(Heartbeat);
@@ -190,8 +212,9 @@ public sealed class AuthReconciler(
         return Heartbeat;
     }
 
-    /// <summary>Writes only the Secrets and statuses of a standby's KvUsers, because a standby has no member in which
-    /// users could be created. Returns the delay until the next pass.</summary>
+    /// <summary>Writes only the Secrets and statuses of a standby's KvUsers, and creates no etcd users. A standby is a
+    /// cluster that only replays another cluster's backups until it is promoted, so it has no member in which users
+    /// could be created. Returns the delay until the next pass.</summary>
     private async Task<TimeSpan> PrepareStandbyAsync(
         ClusterLayout layout, IReadOnlyList<V1KvUser> users, KvAuthStatus status, CancellationToken cancellationToken)
     {
@@ -205,6 +228,8 @@ public sealed class AuthReconciler(
         }
 
         UserIssuer issuer = await IssuerOfAsync(layout, trusted, users, cancellationToken);
+
+        // The memory of checked KvUsers is kept only if it has no etcd state, that is, if it was made for the standby.
         AuthMemory memory = _memories.AddOrUpdate(
             layout.Uid, _ => new AuthMemory(), (_, known) => known.State == default ? known : new AuthMemory());
         var pass = new StandbyUsers(client, layout, memory, _statuses, clock)
@@ -214,6 +239,8 @@ public sealed class AuthReconciler(
         };
         if (!await pass.RunAsync(users, cancellationToken))
             return WhileWorking;
+
+        // Authority is a hash of the CAs that the KvUsers' Secrets now have. A CA rotation waits for it to match.
         (status.Users, status.Authority) = (users.Count, issuer.Authority?.Fingerprint());
         return WhileStarting;
     }
@@ -229,6 +256,9 @@ public sealed class AuthReconciler(
         // CAs. They must trust both before the members present a certificate of the new issuer.
         if (layout.TlsState.Client.MountsBridge && layout.Tls?.Client is { RequireClientCertificate: false })
             return new UserIssuer(null, trusted);
+
+        // In the step Trusting, the members do not present the new issuer's certificate yet, so the KvUsers' Secrets
+        // must stay as they are.
         if (users.Count > 0 && layout.TlsState.Client.Step == IssuerStep.Trusting)
             throw new UserProblemException(UserStatus.Pending, $"The cluster {layout.Name} is changing its issuer.");
         if (users.Count == 0 || layout.Tls?.Client is not { Issuer: CertificateIssuer.Operator })
@@ -264,6 +294,8 @@ public sealed class AuthReconciler(
 
         foreach (V1KvUser user in users.Where(NeedsReport).Take(ReportedMax))
         {
+            // A Secret that a backup tool has copied from another namespace has the original cluster's credentials, and
+            // is emptied even while the KvUser waits.
             await UserSecret.EmptyCopyAsync(client, user, cancellationToken);
             await _statuses.WriteAsync(user, UserStatus.Pending, why, add: null, cancellationToken);
         }

@@ -62,6 +62,7 @@ internal sealed class AuthStoreClient(IMemberCalls calls, MemberEndpoint member,
         },
         cancellation);
 
+    /// <summary>Creates an etcd user without any roles.</summary>
     /// <param name="password">The user's password; null for a user that logs in only with a certificate.</param>
     public Task AddUserAsync(string user, string? password)
     {
@@ -75,6 +76,8 @@ internal sealed class AuthStoreClient(IMemberCalls calls, MemberEndpoint member,
         return ChangeAsync($"add the user {user}", (auth, call) => auth.UserAddAsync(request, call));
     }
 
+    /// <summary>Changes the password of an etcd user. For a generated password, a cheap hash is sent along, which saves
+    /// the member from computing a slow one.</summary>
     public Task SetPasswordAsync(string user, string password)
     {
         var request = new AuthUserChangePasswordRequest

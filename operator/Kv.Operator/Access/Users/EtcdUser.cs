@@ -33,6 +33,8 @@ internal static class EtcdUser
     public static void RequireFreeName(V1KvUser user, string holder, HashSet<string> reserved, ClusterLayout layout)
     {
         string name = NameOf(user);
+
+        // A name that contains the peer Service's name could be the host name in a member's certificate.
         if (reserved.Contains(name) || name.Contains($"{layout.PeerService}.", StringComparison.Ordinal))
             throw NameTaken(name, "is reserved for the cluster's own users and certificates");
         if (holder != user.Name())
@@ -67,6 +69,8 @@ internal static class EtcdUser
 
         bool exists = found.Users.Contains(name);
         if (exists)
+
+            // If the existing user cannot be given the password, this call deletes the user, who is then added again.
             exists = await TryKeepLoginAsync(store, found, name, password, isRenewed);
         if (!exists)
             await store.AddUserAsync(name, password);
@@ -77,6 +81,8 @@ internal static class EtcdUser
             await store.RevokeRoleAsync(name, other);
     }
 
+    /// <summary>Deletes an etcd user that the operator has created, and then the user's role. The role goes last,
+    /// because it shows that the user is the operator's.</summary>
     public static async Task RemoveAsync(AuthStoreClient store, AuthListing found, string name)
     {
         if (found.Users.Contains(name))
@@ -96,6 +102,8 @@ internal static class EtcdUser
         }),
     ];
 
+    /// <summary>Returns the one etcd permission type that covers all the given kinds of access to a key
+    /// range.</summary>
     private static Permission.Types.Type MergedTypeOf(KeyAccess[] accesses)
     {
         if (accesses.All(access => access == KeyAccess.Read))
@@ -105,6 +113,8 @@ internal static class EtcdUser
         return Permission.Types.Type.Readwrite;
     }
 
+    /// <summary>Converts a KvUser's permission, which names a key, a range or a prefix, to etcd's key and range end. An
+    /// empty prefix means all keys, which etcd writes as a zero byte in both places.</summary>
     private static (ByteString Key, ByteString End) RangeOf(KeyPermission permission)
     {
         if (permission.Prefix is not { } prefix)
@@ -153,6 +163,9 @@ internal static class EtcdUser
     {
         if (password is null)
             return true;
+
+        // A password can be tested only while authentication is on. Otherwise the user is always deleted and added
+        // again.
         if (found.IsEnabled)
         {
             if (!isRenewed && await store.HasPasswordAsync(name, password))

@@ -67,6 +67,10 @@ internal sealed record OwnUsers((string User, string Password) Operator, (string
         await MakeRootAsync(store, Root);
     }
 
+    /// <summary>Makes sure that the etcd user of the operator or of its Jobs exists and has the given
+    /// password.</summary>
+    /// <param name="exists">Whether etcd already has a user with that name.</param>
+    /// <param name="isEnabled">Whether authentication is on, without which no password can be tested.</param>
     private async Task KeepPasswordAsync(
         AuthStoreClient store, string user, string password, bool exists, bool isEnabled)
     {

@@ -33,10 +33,15 @@ internal sealed class UserPass(
     /// <summary>Whether authentication is on, or will be at the end of this pass.</summary>
     private bool IsEnforced => layout.Spec.Auth?.Enabled ?? IsEnabled;
 
+    /// <summary>Makes the cluster's etcd users match its KvUsers. It deletes the operator's etcd users that no KvUser
+    /// asks for, sets up the new and changed KvUsers, and checks a few unchanged ones again. The work of one call is
+    /// limited.</summary>
     /// <returns>True if all work is done; false if some users are left to check or to delete in the next
     /// pass.</returns>
     public async Task<bool> RunAsync(IReadOnlyList<V1KvUser> users, CancellationToken cancellationToken)
     {
+        // If several KvUsers ask for one etcd user name, only one of them, the holder, gets it. A user's "input" joins
+        // the settings on which it depends, so that a different input than at the last check shows a change.
         var holders = EtcdUser.HoldersOf(users).ToDictionary(EtcdUser.NameOf, user => user.Name());
         string clusterInput = $"{layout.Cluster.Generation()} {IsEnforced} {Issuer.Fingerprint()}";
         string InputOf(V1KvUser user) => $"{UserSecret.WishOf(user)} {holders[EtcdUser.NameOf(user)]} {clusterInput}";
@@ -48,19 +53,22 @@ internal sealed class UserPass(
             .Where(user => clock.GetUtcNow() - memory.Of(user)!.At >= RecheckAfter)
             .OrderBy(user => memory.Of(user)!.At);
         V1KvUser[] due = [.. changed.Take(ChangedMax), .. dueForRecheck.Take(RecheckedMax)];
+
+        // Swept has the user names that were wanted when unwanted etcd users were last deleted. If the names are still
+        // the same, there is nothing to delete.
         if (due.Length == 0 && memory.Swept?.SetEquals(holders.Keys) == true)
             return true;
 
         var found = new AuthListing(IsEnabled, await store.UsersAsync(), await store.RolesAsync());
-        bool isSwept = await RemoveOrphansAsync(found, holders.Keys, cancellationToken);
-        memory.Swept = isSwept ? [.. holders.Keys] : null;
+        bool areOrphansGone = await RemoveOrphansAsync(found, holders.Keys, cancellationToken);
+        memory.Swept = areOrphansGone ? [.. holders.Keys] : null;
         int parallel = store.AllowsParallelCalls ? ParallelMax : 1;
         await Parallel.ForEachAsync(
             due,
             new ParallelOptions { MaxDegreeOfParallelism = parallel, CancellationToken = cancellationToken },
             async (user, token) => await CheckAsync(
                 KubernetesJson.Clone(user), holders[EtcdUser.NameOf(user)], InputOf(user), found, token));
-        return isSwept && users.All(user => memory.Of(user)?.Input == InputOf(user));
+        return areOrphansGone && users.All(user => memory.Of(user)?.Input == InputOf(user));
     }
 
     /// <summary>Removes the etcd users that the operator created and that no KvUser asks for. The informer's cache may
@@ -82,6 +90,12 @@ internal sealed class UserPass(
         return orphans.Length <= ChangedMax;
     }
 
+    /// <summary>Sets up one KvUser or reports its problem, and remembers the check, so that later passes can skip the
+    /// KvUser while it is unchanged.</summary>
+    /// <param name="holder">The name of the KvUser that is entitled to the etcd user name.</param>
+    /// <param name="input">A fingerprint of the settings, which shows whether they changed since the last
+    /// check.</param>
+    /// <param name="found">The users and roles that etcd had at the start of the pass.</param>
     private async Task CheckAsync(
         V1KvUser user, string holder, string input, AuthListing found, CancellationToken cancellationToken)
     {
@@ -160,6 +174,8 @@ internal sealed class UserPass(
         bool isUpToDate = lastCheck is not null && lastCheck.Input == input && lastCheck.Password == (password ?? "");
         if (!isUpToDate)
             await EtcdUser.KeepAsync(store, found, user, password, isRenewed);
+
+        // IsEnforced says whether authentication is on, or will be at the end of this pass.
         string message = IsEnforced
             ? $"The credentials are in the Secret {UserSecret.NameOf(user)}."
             : "Authentication is off, so every client can access all keys. Set spec.auth.enabled in the cluster.";

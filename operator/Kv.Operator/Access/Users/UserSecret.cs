@@ -60,6 +60,7 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
     {
         try
         {
+            // Reading the Secret has the side effect of emptying it if it is such a copy.
             if (NamespaceOf(user) == user.Namespace())
                 await ReadAsync(client, user, cancellationToken);
         }
@@ -97,6 +98,7 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
                 "Delete it, or create the KvUser with another spec.secret.name.");
         }
 
+        // The annotation names the data key under which the password was last stored, and is absent without a password.
         _hadPassword = found?.GetAnnotation(Names.PasswordKey) is not null;
         bool isDated = DateTimeOffset.TryParse(
             found?.GetAnnotation(IssuedAt), CultureInfo.InvariantCulture, out DateTimeOffset issuedAt);
@@ -123,6 +125,7 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
             certificate = issuer.Keep(reusable, commonName, now);
         }
 
+        // The issue time follows the credential that identifies the user: the password, or else the certificate.
         bool hasNewLogin = HasPassword ? password != oldPassword : certificate != oldCertificate;
         if (hasNewLogin)
             issuedAt = DateTimeOffset.FromUnixTimeSeconds(now.ToUnixTimeSeconds());
@@ -149,6 +152,8 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
     /// KvUser with the same name in another namespace. Returns whether the Secret was changed.</summary>
     private static bool TryTakeCopy(V1Secret secret, V1KvUser user)
     {
+        // The operator notes on each Secret the namespace in which it wrote the Secret, so another namespace shows a
+        // copy. Without that note, the label that Velero puts on restored objects shows it.
         bool isCopy = secret.GetAnnotation(Names.WrittenIn) is { } home
             ? home != secret.Namespace()
             : secret.GetLabel(Names.VeleroRestore) is not null;
@@ -180,9 +185,14 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
     private string KeyOf(string usual) =>
         user.Spec.Secret.Keys is { } keys && keys.TryGetValue(usual, out string? other) ? other : usual;
 
+    /// <summary>Returns the data of the KvUser's Secret: the cluster's address, the user name, and those credentials
+    /// that are not null, each under the key name that the spec asks for.</summary>
+    /// <param name="bundle">The CA certificates that the client must trust; null without TLS.</param>
     private Dictionary<string, byte[]> DataOf(string? password, IssuedCertificate? certificate, string? bundle)
     {
         string host = $"{layout.ClientService}.{layout.Namespace}.svc:{ClusterLayout.ClientPort}";
+
+        // The values are in the same order as the key names in UsualKeys.
         string?[] values =
         [
             $"{layout.ClientScheme}://{host}", host, EtcdUser.NameOf(user), password, bundle,
@@ -213,6 +223,8 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
         secret.SetAnnotation(Names.User, IdOf(user));
         secret.SetAnnotation(Names.WrittenIn, NamespaceOf(user));
         secret.SetAnnotation(IssuedAt, issuedAt.UtcDateTime.ToString("s", CultureInfo.InvariantCulture) + "Z");
+
+        // Copying the KvUser's requests for new credentials to the Secret marks those requests as handled.
         foreach (string request in RenewalAnnotations.Where(each => user.GetAnnotation(each) is not null))
             secret.SetAnnotation(request, user.GetAnnotation(request));
         if (HasPassword)
@@ -232,6 +244,9 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
         return data.All(entry => held.TryGetValue(entry.Key, out byte[]? bytes) && bytes.SequenceEqual(entry.Value));
     }
 
+    /// <summary>Throws <see cref="UserProblemException"/> if the KvUser's spec cannot be carried out: it renames the
+    /// Secret's keys in an invalid way, or asks for a login by certificate in a cluster that requires no
+    /// certificates.</summary>
     private void CheckSpec()
     {
         IDictionary<string, string> keys = user.Spec.Secret.Keys ?? new Dictionary<string, string>();

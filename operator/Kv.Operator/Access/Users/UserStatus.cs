@@ -18,6 +18,9 @@ public sealed class UserStatus(IKubernetesClient client, ISnapshotEvents events,
     public static string DescribeRefusal(KubernetesException refused) =>
         $"The API server rejected a request for the Secret: {refused.Status.Message}";
 
+    /// <summary>Writes a KvUser's phase, its message and the matching conditions, unless the status would stay the
+    /// same. A phase other than Ready or Pending is a problem, and is also published as a warning event.</summary>
+    /// <param name="add">Sets further fields of the status; null if there are none.</param>
     public async Task WriteAsync(
         V1KvUser user, string phase, string message, Action<KvUserStatus>? add, CancellationToken cancellationToken)
     {
