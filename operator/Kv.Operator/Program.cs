@@ -26,6 +26,8 @@ internal static class Program
     private const int ExitRefused = 2;
     private const int RunsPrinted = 3;
 
+    /// <summary>Runs the subcommand that the arguments name, or else the operator itself. Returns the process's exit
+    /// code.</summary>
     private static async Task<int> Main(string[] arguments)
     {
         ProxyVariables.Install();
@@ -50,6 +52,10 @@ internal static class Program
         }
     }
 
+    /// <summary>Writes the operator's CRDs as YAML, for the subcommand <c>crds</c>. Returns the process's exit
+    /// code.</summary>
+    /// <param name="folder">The arguments after the subcommand. If there is exactly one, it is the folder that gets a
+    /// file for each CRD. Otherwise the CRDs go to standard output.</param>
     private static int WriteDefinitions(string[] folder)
     {
         foreach ((string name, string text) in CrdFiles.All())
@@ -82,6 +88,10 @@ internal static class Program
         }
     }
 
+    /// <summary>Checks the flags and environment variables, and runs the operator until it is stopped or
+    /// fails.</summary>
+    /// <returns>The process's exit code: 0 after a normal stop, 1 after a failure, and 2 for invalid
+    /// settings.</returns>
     [SuppressMessage("Design", "CA1031", Justification = "The top of the process: whatever ended it is told.")]
     private static async Task<int> RunAsync(string[] arguments)
     {
@@ -102,6 +112,7 @@ internal static class Program
             return ExitFailed;
         }
 
+        // Each custom resource that is read from the API server loses its bulky, unused metadata, to save memory.
         KubernetesJson.Trim = UnusedMetadata.Drop;
         await using WebApplication app = OperatorHost.Build(options, telemetry);
         try
@@ -124,6 +135,8 @@ internal static class Program
         }
     }
 
+    /// <summary>Reads the settings for the export of traces and metrics from the OTEL_ environment variables.</summary>
+    /// <param name="problems">A message for each variable whose value is invalid.</param>
     private static TelemetrySettings ReadTelemetry(out IReadOnlyList<string> problems)
     {
         var found = new List<string>();

@@ -17,6 +17,8 @@ internal sealed class ClusterMetrics
     private readonly Func<IReadOnlyList<V1KvCluster>> _clusters;
     private readonly Func<V1KvCluster, IEnumerable<V1KvSnapshot>> _snapshots;
 
+    /// <summary>Registers the gauges that describe each cluster's health, members and backups. Their values are read at
+    /// scrape time.</summary>
     /// <param name="meter">Creates the instruments.</param>
     /// <param name="clusters">Returns the current clusters.</param>
     /// <param name="snapshots">Returns a cluster's current snapshots.</param>
@@ -66,6 +68,9 @@ internal sealed class ClusterMetrics
         ObserveStandbys(meter);
     }
 
+    /// <summary>Registers the gauges for standbys. A standby is a cluster at a second site that replays the continuous
+    /// backup of a source cluster, and the gauges show how current it is and when its data last matched the
+    /// source's.</summary>
     private void ObserveStandbys(Meter meter)
     {
         void ObserveTime(string name, string text, Func<KvStandbyStatus, DateTime?> read) =>
@@ -89,6 +94,8 @@ internal sealed class ClusterMetrics
                 .Select(condition => Sample(each, condition.Status == "True" ? 1 : 0, ("reason", condition.Reason))));
     }
 
+    /// <summary>Registers the gauges for each cluster's archive, which is the continuous backup of its log. They show
+    /// the span of time that can be restored, the last gap, and the result of the periodic test restore.</summary>
     private void ObserveArchives(Meter meter)
     {
         void ObserveTime(string name, string text, Func<KvArchiveStatus, DateTime?> read) => Observe(
@@ -117,6 +124,8 @@ internal sealed class ClusterMetrics
                     .Select(condition => Sample(each, 1, ("reason", condition.Reason))));
     }
 
+    /// <summary>Registers the gauges that show whether each cluster's snapshots succeed, for alerts about missing
+    /// backups.</summary>
     private void ObserveBackups(Meter meter)
     {
         Observe(

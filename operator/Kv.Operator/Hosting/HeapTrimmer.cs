@@ -21,9 +21,13 @@ internal sealed class HeapTrimmer(TimeProvider time) : BackgroundService
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
 
+    /// <summary>Checks once a second whether a full garbage collection is due, and forces one if so, to return unused
+    /// memory to the operating system.</summary>
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         using var timer = new PeriodicTimer(TimeSpan.FromSeconds(1), time);
+
+        // No collection has run yet. The made-up pause makes the first one due after the usual interval.
         var last = new Trim(time.GetTimestamp(), Pause: Interval / UsualRestFactor, Environment.WorkingSet);
         while (await timer.WaitForNextTickAsync(stoppingToken))
         {
@@ -35,6 +39,9 @@ internal sealed class HeapTrimmer(TimeProvider time) : BackgroundService
         }
     }
 
+    /// <summary>Whether to force another garbage collection. The wait is a multiple of the last collection's length,
+    /// which limits the share of time spent collecting. The wait is shorter if the process has grown much since
+    /// then.</summary>
     private bool IsDue(Trim last)
     {
         TimeSpan rest = time.GetElapsedTime(last.EndedAt);

@@ -45,6 +45,8 @@ internal static class OperatorHost
 {
     private const string Name = "kv-operator";
 
+    /// <summary>Builds the operator's ASP.NET Core application from its flags: the listeners for health checks and
+    /// metrics, the logging, and all services. The application is not started.</summary>
     public static WebApplication Build(OperatorOptions options, TelemetrySettings telemetry)
     {
         // The empty builder reads no appsettings.json and no ASPNETCORE_ variables, so only the flags apply.
@@ -116,6 +118,8 @@ internal static class OperatorHost
     private static Func<HttpContext, bool> ArrivedOn(IPEndPoint address) =>
         context => address.Port == 0 || context.Connection.LocalPort == address.Port;
 
+    /// <summary>Registers the services that talk to Kubernetes: the rate-limited API client, the recorder of events,
+    /// and the controller runtime with its metrics and its settings for leader election.</summary>
     private static IServiceCollection AddKubernetes(this IServiceCollection all, OperatorOptions options) => all
         .AddSingleton(_ => options.KubeConfig.Length == 0
             ? KubernetesClientConfiguration.BuildDefaultConfig()
@@ -136,10 +140,15 @@ internal static class OperatorHost
         .AddSingleton(services => SettingsOf(options, services.Get<KubernetesClientConfiguration>()))
         .AddSingleton<OperatorRuntime>();
 
+    /// <summary>Registers the operator's own services: the reconcilers and controllers of clusters, backups, standby
+    /// sites and users, and the clients and caches that they use.</summary>
     private static IServiceCollection AddReconcilers(this IServiceCollection all, OperatorOptions options) => all
         .AddSingleton(services => options.Defaults with
         {
             OperatorNamespace = services.Get<KubernetesClientConfiguration>().Namespace,
+
+            // KubernetesId identifies this Kubernetes cluster by its CA, so that a claim that was copied from another
+            // Kubernetes cluster is recognized. Pace slows the polling down as the number of KvClusters grows.
             KubernetesId = ClaimHome.Fingerprint(services.Get<KubernetesClientConfiguration>().Authorities?.ReadPem()),
             Pace = new FleetPace(services.Get<CachedObjects>().CountClusters),
         })
@@ -192,6 +201,9 @@ internal static class OperatorHost
     private static T Get<T>(this IServiceProvider services)
         where T : notnull => services.GetRequiredService<T>();
 
+    /// <summary>Creates the handlers of the operator's HTML status page. The page is built from the informers' caches
+    /// and the recent events, and is notified whenever a cluster or a snapshot changes or an event is
+    /// published.</summary>
     private static StatusPageEndpoints CreateStatusPage(
         IServiceProvider services, OperatorOptions options, CancellationToken cancellationToken)
     {
@@ -224,6 +236,8 @@ internal static class OperatorHost
         return page;
     }
 
+    /// <summary>Returns the settings of the controller runtime: the operator's name and, unless leader election is off,
+    /// the Lease for it, which by default is in the operator's own namespace.</summary>
     private static OperatorSettings SettingsOf(OperatorOptions options, KubernetesClientConfiguration configuration) =>
         new()
         {

@@ -58,6 +58,9 @@ internal sealed class OperatorService(
         return base.StartAsync(cancellationToken);
     }
 
+    /// <summary>Waits until the HTTP server has started, and then runs the leader election and the controllers until
+    /// the application stops. The election has an API client of its own, so that other requests cannot delay
+    /// it.</summary>
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         // Leader election waits until the HTTP server has started, because a process that cannot open its ports must
@@ -75,6 +78,8 @@ internal sealed class OperatorService(
         await runtime.RunAsync(electionClient, lifetime.ApplicationStopping);
     }
 
+    /// <summary>Registers the controller for KvClusters, with the objects whose changes trigger a cluster's pass. Also
+    /// registers the controller that ends the KvRestores whose cluster does not exist.</summary>
     private void AddClusterControllers()
     {
         var cached = services.GetRequiredService<CachedObjects>();
@@ -118,6 +123,8 @@ internal sealed class OperatorService(
                 change => change.Type == WatchEventType.Deleted));
     }
 
+    /// <summary>Registers the three controllers for backups: for KvSnapshots, for each cluster's snapshot schedule, and
+    /// for each cluster's archive, which is the continuous backup of its log.</summary>
     private void AddBackupControllers()
     {
         var snapshots = services.GetRequiredService<KvSnapshotController>();
@@ -126,6 +133,8 @@ internal sealed class OperatorService(
             Name = "kvsnapshot",
             Informer = _followed,
         };
+
+        // Prefer moves an object ahead in the work queue, and Filter says which changes of an object trigger a pass.
         runtime.AddController(snapshots, controllerOptions, builder => builder
             .Prefer(snapshot => !CacheShrinker.IsSettled(snapshot))
             .AddFinalizer(SnapshotNames.Finalizer, snapshots)

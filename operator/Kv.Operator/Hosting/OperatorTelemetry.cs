@@ -15,6 +15,8 @@ namespace Kv.Operator.Hosting;
 /// OpenTelemetry assemblies are loaded only if export is enabled.</summary>
 internal sealed class OperatorTelemetry(TracerProvider? traces = null, MeterProvider? metrics = null) : IHostedService
 {
+    /// <summary>Sets up the OTLP export of the operator's traces and of its metrics, each only if the settings turn it
+    /// on. Also registers the service that exports the remaining data at shutdown.</summary>
     public static void AddTo(IHostApplicationBuilder host, TelemetrySettings settings)
     {
         host.Configuration.AddEnvironmentVariables(); // The SDK reads some OTEL_ variables itself.

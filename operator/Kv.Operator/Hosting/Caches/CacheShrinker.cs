@@ -23,8 +23,8 @@ internal sealed class CacheShrinker
 
     private readonly ConcurrentDictionary<(Type Type, string Json), object> _shared = new();
 
-    /// <summary>Whether the snapshot was finished and up to date when it entered the cache, as
-    /// <see cref="SnapshotReconciler.IsSettled"/> defines it.</summary>
+    /// <summary>Whether the snapshot was finished and up to date when it entered the cache, so that it needed no more
+    /// work from its controller. <see cref="SnapshotReconciler.IsSettled"/> has the exact rule.</summary>
     public static bool IsSettled(V1KvSnapshot cached) => cached.GetAnnotation(SettledAnnotation) is not null;
 
     /// <summary>Drops the annotations and most status fields of a finished snapshot, and makes the snapshot share its
@@ -34,6 +34,8 @@ internal sealed class CacheShrinker
     {
         if (!SnapshotReconciler.IsSettled(snapshot) || snapshot.DeletionTimestamp() is not null)
             return;
+
+        // The one remaining annotation exists only in the cache, and marks the snapshot as needing no more work.
         snapshot.Metadata.Annotations = OnlySettled;
         snapshot.Metadata.Labels = Share(snapshot.Metadata.Labels);
         snapshot.Spec = Share(snapshot.Spec);
@@ -53,7 +55,8 @@ internal sealed class CacheShrinker
         };
     }
 
-    /// <summary>Returns one shared instance for all values that have the same type and JSON.</summary>
+    /// <summary>Returns one shared instance for all values that have the same type and JSON. This saves memory in the
+    /// cache of snapshots. The table of instances is emptied when it reaches its limit.</summary>
     private T Share<T>(T value)
         where T : class?
     {

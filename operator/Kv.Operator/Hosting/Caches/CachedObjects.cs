@@ -29,6 +29,8 @@ public sealed class CachedObjects : IClusterObjects
     private readonly TimeProvider _clock;
     private readonly ConcurrentDictionary<string, (bool? CanGrow, long At)> _classes = new();
 
+    /// <summary>Registers the informers for KvClusters and their pods, claims, Services, PodDisruptionBudgets and
+    /// KvRestores, with indexes that find those objects by cluster.</summary>
     /// <param name="runtime">Provides and starts the informers.</param>
     /// <param name="namespaces">The watched namespaces; empty for all.</param>
     /// <param name="live">Reads objects that are needed too rarely for an informer.</param>
@@ -85,6 +87,9 @@ public sealed class CachedObjects : IClusterObjects
 
         int readyPods = _pods.ByIndex(ByCluster, key).Count(pod =>
             pod.Status.Conditions?.Any(each => each is { Type: "Ready", Status: "True" }) == true);
+
+        // These phases have no work to do: a standby only replays another cluster's backups, a hibernated cluster has
+        // no pods, and a paused one is left alone. IsSettled is the same test for a running cluster.
         bool isIdleOnPurpose = cluster.Status is { Phase: "Standby" or "Hibernated" or "Paused", Problems: null } &&
             cluster.Status.ObservedGeneration == cluster.Generation();
         bool isAtRest = cluster.IsSettled() || isIdleOnPurpose;
@@ -111,6 +116,8 @@ public sealed class CachedObjects : IClusterObjects
 
     public bool IsBudgetGone(string @namespace, string name) => _budgets.Get(new ObjectKey(@namespace, name)) is null;
 
+    /// <summary>Whether a storage class allows volume expansion; null if that cannot be determined. The answer is
+    /// remembered for a minute, to save requests to the API server.</summary>
     public async Task<bool?> CanGrowAsync(string? storageClass, CancellationToken cancellationToken)
     {
         string key = storageClass ?? "";

@@ -14,6 +14,8 @@ internal static class UnusedMetadata
     /// longer.</summary>
     private const int AnnotationLengthMax = 1024;
 
+    /// <summary>Removes the managed fields and other tools' long annotations from an in-memory copy of one of the
+    /// operator's custom resources, to save memory. Objects of other kinds are left unchanged.</summary>
     public static void Drop(IMetadata<V1ObjectMeta> entity)
     {
         if (entity is not (V1KvCluster or V1KvSnapshot or V1KvRestore or V1KvUser))

@@ -17,6 +17,7 @@ public sealed class ArchiveController(ArchiveReconciler reconciler) : ClusterPar
 
     public static bool IsFailing(V1KvCluster cluster) => StoredArchive.Read(cluster).Problem is not null;
 
+    /// <summary>Drops what the operator remembers about the continuous backup of a deleted cluster.</summary>
     public override Task<ReconciliationResult<V1KvCluster>> DeletedAsync(
         V1KvCluster entity, CancellationToken cancellationToken)
     {
@@ -24,8 +25,12 @@ public sealed class ArchiveController(ArchiveReconciler reconciler) : ClusterPar
         return base.DeletedAsync(entity, cancellationToken);
     }
 
+    /// <summary>Runs one pass over a cluster's archive, which is the continuous backup of its log. Returns the delay
+    /// until the next pass, or null if none is needed.</summary>
     protected override async Task<TimeSpan?> ReconcilePartAsync(V1KvCluster cached, CancellationToken token)
     {
+        // A routine pass is one that only a timer or the operator's start has asked for. It polls the archive without
+        // the API server where it can.
         if (RoutineWork.IsCurrent)
             return await reconciler.PollAsync(cached, token);
 

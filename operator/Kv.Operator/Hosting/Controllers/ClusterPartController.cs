@@ -10,6 +10,8 @@ namespace Kv.Operator.Hosting.Controllers;
 /// requests.</param>
 public abstract class ClusterPartController(Func<V1KvCluster, bool> hasPart) : IEntityController<V1KvCluster>
 {
+    /// <summary>Reconciles one optional feature of a cluster, such as its snapshot schedule, if the cluster uses that
+    /// feature. The result asks for another pass after the delay that the feature wants.</summary>
     public async Task<ReconciliationResult<V1KvCluster>> ReconcileAsync(
         V1KvCluster entity, CancellationToken cancellationToken)
     {
@@ -30,6 +32,8 @@ public abstract class ClusterPartController(Func<V1KvCluster, bool> hasPart) : I
         V1KvCluster entity, CancellationToken cancellationToken) =>
         Task.FromResult(ReconciliationResult<V1KvCluster>.Success(entity));
 
+    /// <summary>Runs one reconcile pass over the optional feature that this controller manages, such as a cluster's
+    /// snapshot schedule.</summary>
     /// <returns>The delay until the feature should be reconciled again, or null if no further pass needs to be
     /// scheduled.</returns>
     protected abstract Task<TimeSpan?> ReconcilePartAsync(V1KvCluster cached, CancellationToken token);

@@ -24,6 +24,9 @@ internal sealed class DeletionController : IEntityController<V1Job>, IAsyncDispo
     private readonly DeletionWatch _deletions;
     private readonly Task _running;
 
+    /// <summary>Starts the cleanup after clusters and snapshots that are deleted without a finalizer. It subscribes to
+    /// their changes, registers this object as the controller of the Jobs that delete snapshot files, and starts the
+    /// loop that works through the pending cleanups.</summary>
     public DeletionController(
         OperatorRuntime runtime, DeletionWatch deletions, IOptions<OperatorOptions> settings, ILogger logger)
     {
@@ -57,6 +60,8 @@ internal sealed class DeletionController : IEntityController<V1Job>, IAsyncDispo
         _stop.Dispose();
     }
 
+    /// <summary>Passes each change of the given kind of object to the code that cleans up after deletions, but only
+    /// while this replica of the operator is the leader.</summary>
     private void ReportChangesOf<TEntity>(OperatorRuntime runtime, InformerOptions options)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
         runtime.GetInformer<TEntity>(options).OnChange(change =>
@@ -66,6 +71,8 @@ internal sealed class DeletionController : IEntityController<V1Job>, IAsyncDispo
                 _deletions.Observe(change);
         });
 
+    /// <summary>Works through the pending cleanups after deleted clusters and snapshots, four times a second. A failure
+    /// is logged, and tried again. When the timer is disposed at shutdown, the loop makes one last attempt.</summary>
     [SuppressMessage("Design", "CA1031", Justification = "The top of a reconcile: a failure is logged and retried.")]
     private async Task RunAsync(ILogger logger)
     {

@@ -38,6 +38,8 @@ public sealed class KvClusterController(
     public Task<ReconciliationResult<V1KvCluster>> FinalizeAsync(
         V1KvCluster entity, CancellationToken cancellationToken) => PassAsync(entity, AfterRefusal, cancellationToken);
 
+    /// <summary>Runs a last pass for a KvCluster that no longer exists, so that the reconciler notices the deletion and
+    /// drops what it remembers about the cluster.</summary>
     public async Task<ReconciliationResult<V1KvCluster>> DeletedAsync(
         V1KvCluster entity, CancellationToken cancellationToken)
     {
@@ -45,6 +47,10 @@ public sealed class KvClusterController(
         return ReconciliationResult<V1KvCluster>.Success(entity);
     }
 
+    /// <summary>Runs one reconcile pass over a cluster, renews the status's timestamp that shows that an operator is
+    /// watching, and tells the controller runtime when to run the next pass.</summary>
+    /// <param name="defaultDelay">The delay until the next pass if this pass asks for none; null for no further
+    /// pass.</param>
     private async Task<ReconciliationResult<V1KvCluster>> PassAsync(
         V1KvCluster entity, TimeSpan? defaultDelay, CancellationToken cancellationToken)
     {
@@ -62,10 +68,10 @@ public sealed class KvClusterController(
         }
     }
 
-    /// <summary>Reconciles the cluster, then its tasks as a standby or as the source of a standby, and then its
-    /// KvRestores. The later steps run even if a member has rejected a call, because a restore may be the remedy for a
-    /// cluster that rejects every call. Returns the shortest requeue delay that a step asks for, or null if no step
-    /// asks for a requeue.</summary>
+    /// <summary>Reconciles the cluster, then its tasks as one of two sites (a standby that replays another cluster's
+    /// backups, or the source of those backups), and then its KvRestores. The later steps run even if a member has
+    /// rejected a call, because a restore may be the remedy for a cluster that rejects every call. Returns the shortest
+    /// requeue delay that a step asks for, or null if no step asks for a requeue.</summary>
     private async Task<TimeSpan?> RunReconcilersAsync(
         string @namespace, string name, CancellationToken cancellationToken)
     {

@@ -11,6 +11,8 @@ namespace Kv.Operator.Hosting.Controllers;
 public sealed class KvSnapshotController(SnapshotReconciler reconciler)
     : IEntityController<V1KvSnapshot>, IEntityFinalizer<V1KvSnapshot>
 {
+    /// <summary>Advances a KvSnapshot by one step, such as starting its Job or recording the Job's result, and tells
+    /// the controller runtime when to look at it again.</summary>
     public async Task<ReconciliationResult<V1KvSnapshot>> ReconcileAsync(
         V1KvSnapshot entity, CancellationToken cancellationToken)
     {

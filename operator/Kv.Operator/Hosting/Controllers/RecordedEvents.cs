@@ -19,6 +19,8 @@ public sealed class RecordedEvents(EventRecorder recorder, ILogger logger) : ICl
         Log.Decided(logger, name, reason, message);
     }
 
+    /// <summary>Writes a message about an object to the operator's log, and publishes it as a Kubernetes event of that
+    /// object.</summary>
     public void Publish(k8s.IKubernetesObject<V1ObjectMeta> about, bool isWarning, string reason, string message)
     {
         string name = $"{about.Namespace()}/{about.Name()}";

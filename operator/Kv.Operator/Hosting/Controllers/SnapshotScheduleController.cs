@@ -12,7 +12,9 @@ namespace Kv.Operator.Hosting.Controllers;
 public sealed class SnapshotScheduleController(ScheduleReconciler reconciler) : ClusterPartController(
     cluster => cluster.Spec.Snapshots is not null || cluster.Status?.Snapshots is not null)
 {
-    /// <summary>Maps a snapshot to the cluster whose retention policy applies to it.</summary>
+    /// <summary>Maps a snapshot to the cluster whose retention policy applies to it. The snapshot's label names that
+    /// cluster if the operator made the snapshot: on schedule, before an upgrade, or as a copy of another. Other
+    /// snapshots map to no cluster.</summary>
     public static IEnumerable<ObjectKey> ClusterOf(V1KvSnapshot snapshot)
     {
         string? cluster = snapshot.GetLabel(SnapshotNames.ScheduleLabel)

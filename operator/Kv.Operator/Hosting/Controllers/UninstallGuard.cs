@@ -13,6 +13,9 @@ namespace Kv.Operator.Hosting.Controllers;
 internal sealed class UninstallGuard(IKubernetesClient client, IEntityFinalizer<V1KvCluster> cleanup)
     : IEntityFinalizer<V1KvCluster>
 {
+    /// <summary>Runs the cleanup of a cluster that is being deleted. If the cluster goes only because the KvCluster CRD
+    /// is being deleted, its retention policy is first changed to Retain, so that uninstalling the operator deletes no
+    /// volumes.</summary>
     public async Task<ReconciliationResult<V1KvCluster>> FinalizeAsync(
         V1KvCluster entity, CancellationToken cancellationToken)
     {
@@ -30,6 +33,8 @@ internal sealed class UninstallGuard(IKubernetesClient client, IEntityFinalizer<
         return await cleanup.FinalizeAsync(entity, cancellationToken);
     }
 
+    /// <summary>Asks the API server whether the KvCluster CRD itself is being deleted, and not just this
+    /// cluster.</summary>
     private async Task<bool> IsUninstallAsync(V1KvCluster cluster, CancellationToken cancellationToken)
     {
         try

@@ -33,6 +33,9 @@ internal sealed class UserControllers
     private readonly Informer<V1KvCluster> _clusters;
     private readonly Informer<V1KvUser> _users;
 
+    /// <summary>Registers two controllers with the runtime: "auth", which reconciles all KvUsers of a cluster together,
+    /// and "kvuser", which reports a missing cluster and runs a KvUser's finalizer. Both use an API client with its own
+    /// rate limit.</summary>
     public UserControllers(IServiceProvider services, OperatorRuntime runtime, IOptions<OperatorOptions> options)
     {
         _client = new KubernetesApiClient(
@@ -64,6 +67,8 @@ internal sealed class UserControllers
                 change => change.Type == WatchEventType.Deleted));
     }
 
+    /// <summary>Makes a cluster's etcd users match its KvUsers, and applies spec.auth.enabled. A cluster that uses
+    /// neither is skipped.</summary>
     public async Task<ReconciliationResult<V1KvCluster>> ReconcileAsync(
         V1KvCluster entity, CancellationToken cancellationToken)
     {
@@ -78,6 +83,7 @@ internal sealed class UserControllers
         }
         catch (KubernetesException exception) when (exception.IsConflict || exception.IsAlreadyExists)
         {
+            // An object has changed since it was cached, so the pass is repeated shortly.
             return ReconciliationResult<V1KvCluster>.Success(entity, TimeSpan.FromMilliseconds(200));
         }
     }
@@ -88,6 +94,8 @@ internal sealed class UserControllers
         return Task.FromResult(ReconciliationResult<V1KvCluster>.Success(entity));
     }
 
+    /// <summary>Marks a KvUser as pending if its cluster does not exist. All other work on a KvUser is done in the pass
+    /// over its cluster.</summary>
     public async Task<ReconciliationResult<V1KvUser>> ReconcileAsync(
         V1KvUser entity, CancellationToken cancellationToken)
     {
