@@ -2,8 +2,8 @@ using System.Net;
 
 namespace Kv.Operator.Members;
 
-/// <summary>The IP networks in which the operator may connect to an etcd cluster that a KvCluster asks to
-/// adopt.</summary>
+/// <summary>The IP networks in which the operator may connect to an etcd cluster that a KvCluster asks to adopt, that
+/// is, to take over while it runs.</summary>
 public sealed class AddressRanges
 {
     private readonly IPNetwork[] _networks;

@@ -39,13 +39,19 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         return page is null ? null : CatchUpMetrics.Parse(page);
     }
 
+    /// <summary>Asks a member for its state and the member list. A voter with a quorum is also asked whether
+    /// authentication is on. If it is, and the member is the leader, the operator checks that its own user has the root
+    /// role.</summary>
+    /// <param name="onFailure">Receives the cause if the connection fails.</param>
+    /// <returns>Null if the member does not answer. If it rejects the operator's login, the method throws
+    /// <see cref="MemberCallException"/> instead.</returns>
     public async Task<MemberReport?> AskAsync(
         MemberEndpoint member, Action<ConnectionFailure> onFailure, CancellationToken cancellationToken)
     {
         channels.CloseOtherScheme(member);
         try
         {
-            MemberReport report = await LookAsync(member, cancellationToken);
+            MemberReport report = await ReadReportAsync(member, cancellationToken);
             if (report.Members is null)
                 return report;
 
@@ -58,7 +64,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
                 denial = await CheckRootAsync(member, cancellationToken);
             return report with { IsAuthEnabled = isAuthEnabled, Denial = denial };
         }
-        catch (RpcException exception) when (IsLockedOut(exception))
+        catch (RpcException exception) when (IsAccessDenied(exception))
         {
             throw new MemberCallException(exception.Status.Detail, exception);
         }
@@ -70,14 +76,18 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         }
     }
 
+    /// <summary>Asks an endpoint that the operator does not manage, such as an etcd that it is to take over, for its
+    /// state and the member list. Any failure throws <see cref="MemberCallException"/>, which says whether a
+    /// certificate or the login was the cause.</summary>
     public async Task<MemberReport> AskForeignAsync(MemberEndpoint member, CancellationToken cancellationToken)
     {
         try
         {
-            return await LookAsync(member, cancellationToken);
+            return await ReadReportAsync(member, cancellationToken);
         }
         catch (RpcException exception) when (!cancellationToken.IsCancellationRequested)
         {
+            // This exception means that the address is outside the networks that --adoption-ranges allows.
             if (InnermostOf(exception) is UnauthorizedAccessException outsideRanges)
                 throw new MemberCallException(outsideRanges.Message, exception);
             bool isTlsFailure = IsTlsFailure(exception);
@@ -87,7 +97,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
             throw new MemberCallException($"{detail}{hint} ({exception.StatusCode})", exception)
             {
                 IsUntrusted = isTlsFailure || isCertificateRejected,
-                IsDenied = IsLockedOut(exception),
+                IsDenied = IsAccessDenied(exception),
             };
         }
         catch (CryptographicException exception)
@@ -96,6 +106,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         }
     }
 
+    /// <summary>Lists the cluster's active NOSPACE and CORRUPT alarms.</summary>
     public async Task<IReadOnlyList<ObservedAlarm>> ListAlarmsAsync(
         MemberEndpoint member, CancellationToken cancellationToken)
     {
@@ -103,6 +114,9 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
             new Maintenance.MaintenanceClient(invoker).AlarmAsync(
                 new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Get }, options), ChangeLimit,
             cancellationToken);
+
+        // A seal, which makes the cluster refuse all writes during a switchover to another site, is stored as alarms.
+        // Those alarms report no fault, so they are left out.
         return
         [
             .. answer.Alarms
@@ -140,6 +154,8 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
             new Maintenance.MaintenanceClient(invoker).MoveLeaderAsync(
                 new MoveLeaderRequest { TargetID = to }, options), ChangeLimit, cancellationToken);
 
+    /// <summary>Compacts the history of the keys up to the current revision, and waits until the member has removed the
+    /// old revisions from its database.</summary>
     public async Task CompactAsync(MemberEndpoint member, CancellationToken cancellationToken)
     {
         RangeResponse now = await ChangeAsync(member, "read the revision", (invoker, options) =>
@@ -162,6 +178,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         }
     }
 
+    /// <summary>Asks a member to defragment its database, which returns the unused space to the file system.</summary>
     public Task DefragmentAsync(MemberEndpoint member, CancellationToken cancellationToken) =>
         ChangeAsync(
             member,
@@ -171,6 +188,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
             StoreLimit,
             cancellationToken);
 
+    /// <summary>Deactivates a NOSPACE or CORRUPT alarm, like <c>etcdctl alarm disarm</c>.</summary>
     public Task DisarmAsync(MemberEndpoint member, ObservedAlarm alarm, CancellationToken cancellationToken) =>
         ChangeAsync(member, $"disarm the {alarm.Kind} alarm", (invoker, options) =>
             new Maintenance.MaintenanceClient(invoker).AlarmAsync(
@@ -182,6 +200,8 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
                 },
                 options), ChangeLimit, cancellationToken);
 
+    /// <summary>Sets or lifts a seal, which makes the cluster refuse all writes during a switchover to another site.
+    /// The request is etcd's Alarm call, with the seal's ID in a header.</summary>
     public Task SealAsync(MemberEndpoint member, string id, bool isSealed, CancellationToken cancellationToken) =>
         ChangeAsync(member, $"{(isSealed ? "set" : "lift")} the seal {id}", (invoker, options) =>
             new Maintenance.MaintenanceClient(invoker).AlarmAsync(
@@ -190,8 +210,10 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
 
     // Whether a member denied the operator access. An invalid token does not count as a denial, because a token that is
     // refused right after a login has either not reached this member yet, or is already stale.
-    private static bool IsLockedOut(RpcException refused) => Logins.IsDenied(refused);
+    private static bool IsAccessDenied(RpcException refused) => Logins.IsDenied(refused);
 
+    /// <summary>Asks a member, without logging in, whether authentication is on. A refusal for lack of a login also
+    /// means that it is on. Returns null if the call fails for another reason.</summary>
     private async Task<bool?> IsAuthEnabledAsync(MemberEndpoint member, CancellationToken cancellationToken)
     {
         try
@@ -206,9 +228,10 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         }
     }
 
-    // Checks that the operator's user has the root role, by a call that only root may make. Any user may query a
-    // member's status, so a missing role would otherwise show only when a repair depends on it. Returns the member's
-    // error if it denies access, and null if the call succeeds or fails for another reason.
+    /// <summary>Checks that the operator's etcd user has the root role, by a call that only root may make. Any user may
+    /// query a member's status, so a missing role would otherwise show only when a repair depends on it.</summary>
+    /// <returns>The member's error if it denies access; null if the call succeeds or fails for another
+    /// reason.</returns>
     private async Task<string?> CheckRootAsync(MemberEndpoint member, CancellationToken cancellationToken)
     {
         try
@@ -219,7 +242,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         }
         catch (RpcException exception) when (!cancellationToken.IsCancellationRequested)
         {
-            return IsLockedOut(exception) ? exception.Status.Detail : null;
+            return IsAccessDenied(exception) ? exception.Status.Detail : null;
         }
     }
 
@@ -237,6 +260,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         catch (RpcException exception) when (
             Logins.IsRefused(exception) && loginFailure is not null && Logins.IsWrongPassword(loginFailure))
         {
+            // The login's own error names the real cause, a wrong password, which another login would not mend.
             throw loginFailure;
         }
         catch (RpcException exception) when (member.Login is { } login && Logins.IsRefused(exception))
@@ -249,9 +273,9 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         }
     }
 
-    // Returns the token for the next call, and logs in first if the member requires that. A failed login is returned
-    // rather than thrown, so that the call is still tried: a member without a quorum issues no token, but may accept
-    // the operator's client certificate.
+    /// <summary>Returns the authentication token for the next call, and logs in first if the member requires that. A
+    /// failed login is returned rather than thrown, so that the call is still tried: a member without a quorum issues
+    /// no token, but may accept the operator's client certificate.</summary>
     private async Task<(string? Token, RpcException? Failure)> LogInIfDueAsync(
         MemberEndpoint member, TimeSpan limit, CancellationToken cancellationToken)
     {
@@ -259,11 +283,14 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
             return (null, null);
         string? token = login.Token;
         limit = limit < ChangeLimit ? limit : ChangeLimit;
+
+        // This call asks the member whether it needs a new login ("Due") or accepts the present token.
         LoginCheck check = await LoginCheck.AskAsync(channels.For(member), Within(limit, token, cancellationToken));
         if (check.Answer != LoginCheck.Due)
             return (token, null);
         try
         {
+            // A learner cannot issue tokens, so the login goes to a known voter.
             MemberEndpoint issuer = check.IsLearner ? login.Voter ?? member : member;
             return (await login.RenewAsync(channels, issuer, Within(limit, null, cancellationToken)), null);
         }
@@ -273,17 +300,21 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         }
     }
 
-    private async Task<MemberReport> LookAsync(MemberEndpoint member, CancellationToken cancellationToken)
+    /// <summary>Reads a member's state and the member list, after logging in if necessary. A member that returns the
+    /// list is a voter, and is remembered as the place to log in for calls to learners, which issue no
+    /// tokens.</summary>
+    private async Task<MemberReport> ReadReportAsync(MemberEndpoint member, CancellationToken cancellationToken)
     {
-        MemberReport report =
-            await LoggedInAsync(
-                member, QueryTimeout, options => LookAsync(member, options, cancellationToken), cancellationToken);
+        MemberReport report = await LoggedInAsync(
+            member, QueryTimeout, options => ReadReportAsync(member, options, cancellationToken), cancellationToken);
         if (report.Members is not null)
             member.Login?.NoteVoter(member);
         return report;
     }
 
-    private async Task<MemberReport> LookAsync(
+    /// <summary>Reads a member's state and, unless the member is a learner, the cluster's member list. The list in the
+    /// report is null if the member cannot serve a linearizable read.</summary>
+    private async Task<MemberReport> ReadReportAsync(
         MemberEndpoint member, CallOptions options, CancellationToken cancellationToken)
     {
         MemberDescription state = await DescribeAsync(member, options, cancellationToken);
@@ -293,6 +324,9 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         return MemberDescriptions.ToReport(member.Member, state, list);
     }
 
+    /// <summary>Asks a member for its state with kv-node's own gRPC service MemberState. etcd and earlier releases of
+    /// kv-node lack that service, so their state is put together from Maintenance.Status and the HTTP page
+    /// /version.</summary>
     private async Task<MemberDescription> DescribeAsync(
         MemberEndpoint member, CallOptions options, CancellationToken cancellationToken)
     {
@@ -326,9 +360,10 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         return false;
     }
 
-    // Whether the member has probably rejected the operator's client certificate. With TLS 1.3, the server closes the
-    // connection after the client's side of the handshake is complete, and the server's alert is often lost. A
-    // connection that was opened and then cut therefore counts as a rejection, but a failure to connect does not.
+    /// <summary>Whether the member has probably rejected the operator's client certificate. With TLS 1.3, the server
+    /// closes the connection after the client's side of the handshake is complete, and the server's alert is often
+    /// lost. A connection that was opened and then cut therefore counts as a rejection, but a failure to connect does
+    /// not.</summary>
     private static bool IsClientCertificateRejected(MemberEndpoint member, RpcException refused)
     {
         if (member.Trust is not { Certificate.Length: > 0 } || member.Address.Scheme != Uri.UriSchemeHttps)
@@ -347,6 +382,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         return isCut;
     }
 
+    /// <summary>Returns the root cause of a failed gRPC call, which is the innermost exception behind it.</summary>
     private static Exception InnermostOf(RpcException refused)
     {
         Exception innermost = refused.Status.DebugException ?? refused;
@@ -355,6 +391,8 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         return innermost;
     }
 
+    /// <summary>Reads the cluster's member list from one member with a linearizable read. Returns null if that fails,
+    /// as it does without a quorum. A refused login is thrown, so that the caller can log in again.</summary>
     private static async Task<IReadOnlyList<MemberListItem>?> ListAsync(CallInvoker invoker, CallOptions options)
     {
         try
@@ -394,6 +432,9 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         CancellationToken cancellationToken) =>
         CallAsync(member, what, async (invoker, options) => await call(invoker, options), limit, cancellationToken);
 
+    /// <summary>Makes a gRPC call to a member as the operator's etcd user, and turns a failure into a
+    /// <see cref="MemberCallException"/> with a readable message.</summary>
+    /// <param name="what">The operation, as it follows "could not" in that message, such as "list alarms".</param>
     private async Task<T> CallAsync<T>(
         MemberEndpoint member,
         string what,
@@ -413,6 +454,8 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         }
     }
 
+    /// <summary>Builds the options of a gRPC call to a member: its deadline, the header for tracing, and the
+    /// authentication token if there is one.</summary>
     private CallOptions Within(TimeSpan limit, string? token, CancellationToken cancellationToken)
     {
         global::Grpc.Core.Metadata? headers = TraceHeaders();

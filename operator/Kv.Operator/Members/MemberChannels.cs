@@ -71,11 +71,13 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
     public Task<string?> GetMetricsAsync(MemberEndpoint member, TimeSpan limit, CancellationToken cancellationToken) =>
         GetAsync(member, "/metrics", MetricsMaxBytes, limit, cancellationToken);
 
+    /// <summary>Gets a page from a member over HTTP. Returns null if the request fails or takes longer than
+    /// <paramref name="limit"/>, or if the page has more than <paramref name="bytesMax"/> bytes.</summary>
     private async Task<string?> GetAsync(
         MemberEndpoint member, string path, int bytesMax, TimeSpan limit, CancellationToken cancellationToken)
     {
-        using var late = new CancellationTokenSource(limit, _clock);
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, late.Token);
+        using var timeout = new CancellationTokenSource(limit, _clock);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
         try
         {
             using HttpResponseMessage response =
@@ -114,6 +116,8 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
             Close(member);
     }
 
+    /// <summary>Returns the cached gRPC channel and HTTP client for a member, creating them on first use, and notes the
+    /// use so that they are not closed as idle.</summary>
     private Entry EntryOf(MemberEndpoint member)
     {
         CloseIdle();
@@ -122,6 +126,8 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
         return entry;
     }
 
+    /// <summary>Disposes the cached channels to members that have not been called for several minutes. The search runs
+    /// at most once in ten seconds.</summary>
     private void CloseIdle()
     {
         if (_clock.GetElapsedTime(Volatile.Read(ref _sweptAt)) < BetweenSweeps)
@@ -129,6 +135,7 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
         Volatile.Write(ref _sweptAt, _clock.GetTimestamp());
         foreach ((MemberEndpoint member, Entry entry) in _entries)
         {
+            // UsedAt is 0 for an entry that another thread has just created, and is about to use.
             if (entry.UsedAt != 0 && _clock.GetElapsedTime(entry.UsedAt) > IdleMax)
                 Close(member);
         }
@@ -140,6 +147,8 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
             entry.Dispose();
     }
 
+    /// <summary>Creates the gRPC channel and the HTTP client for one member. They share one handler, which uses no
+    /// proxy and follows no redirects. The connection itself is made with the first call.</summary>
     private static Entry Open(MemberEndpoint member, TimeSpan connectLimit)
     {
         var handler = new SocketsHttpHandler
@@ -171,6 +180,8 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
         return new Entry(channel, http);
     }
 
+    /// <summary>Opens the TCP connection to a member. If the endpoint is limited to certain networks, as an etcd that
+    /// the operator takes over may be, only the host's addresses in those networks are tried.</summary>
     private static async ValueTask<Stream> ConnectAsync(MemberEndpoint member, CancellationToken cancellationToken)
     {
         Uri address = member.Address;
@@ -196,6 +207,10 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
         }
     }
 
+    /// <summary>Builds the TLS options for a connection to a member. They trust only the given CAs, and present the
+    /// operator's client certificate if there is one.</summary>
+    /// <param name="trust">The CA bundle, the client certificate and its key, in PEM.</param>
+    /// <param name="host">The member's host name, for the error message.</param>
     private static SslClientAuthenticationOptions Tls(TlsCredentials trust, string host)
     {
         (TrustAnchors anchors, SslStreamCertificateContext? identity) = Parsed.GetOrAdd(trust, static each => new(

@@ -11,7 +11,8 @@ internal static class MemberDescriptions
 {
     private const int ComparedMax = 16;
 
-    /// <summary>Builds the report about one member from its responses.</summary>
+    /// <summary>Builds the report about one member from its gRPC responses, in the types from which the operator plans
+    /// its next action.</summary>
     /// <param name="members">The cluster's member list as this member returned it; null if the member could not return
     /// one.</param>
     public static MemberReport ToReport(string name, MemberDescription state, IReadOnlyList<MemberListItem>? members)
@@ -42,7 +43,9 @@ internal static class MemberDescriptions
         return new MemberReport(answer, members, state.HasAlarms);
     }
 
-    /// <summary>Adds what the member reports about the integrity of its data.</summary>
+    /// <summary>Adds what the member reports about the integrity of its data: when the data was last checked and
+    /// repaired, which file is damaged, and the hashes from the last comparison between the members. An implausibly
+    /// long list of hashes is dropped.</summary>
     private static ObservedMemberStatus WithDataChecks(ObservedMemberStatus answer, MemberDescription state) =>
         answer with
         {
@@ -61,8 +64,9 @@ internal static class MemberDescriptions
             PortUsers = state.Clients?.Clients.Select(UserOf).OfType<PortUser>().ToArray(),
         };
 
-    /// <summary>Adds the state of the features that only some releases have. A value stays null if the member's release
-    /// lacks that feature.</summary>
+    /// <summary>Adds the state of the features that only some releases have: a hash of the member's quotas for key
+    /// prefixes, whether the member is preferred as the leader, and the seal that blocks writes during a switchover to
+    /// another site. A value stays null if the member's release lacks that feature.</summary>
     private static ObservedMemberStatus WithOptionalFeatures(ObservedMemberStatus answer, MemberDescription state) =>
         answer with
         {

@@ -41,7 +41,7 @@ public sealed class MemberLogin(string user, string password)
     public void NoteVoter(MemberEndpoint voter) => _voter = voter;
 
     /// <summary>Logs in to get a new token. If the password is rejected, the method tries each of the
-    /// <see cref="Spares"/>.</summary>
+    /// <see cref="Spares"/>, which are other logins that may be valid while a password is being changed.</summary>
     /// <returns>The new token; null if authentication is off. While a rollout changes the kind of token that the
     /// members issue, only some members accept it.</returns>
     /// <exception cref="RpcException">The login failed.</exception>
@@ -67,6 +67,8 @@ public sealed class MemberLogin(string user, string password)
         }
     }
 
+    /// <summary>Logs in at a member with a user name and password, and returns the token; null if authentication is
+    /// off. If the member is a learner, the login is repeated at a known voter.</summary>
     private async Task<string?> LogInAsync(
         MemberChannels channels, MemberEndpoint member, AuthenticateRequest request, CallOptions options)
     {

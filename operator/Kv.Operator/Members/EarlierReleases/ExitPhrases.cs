@@ -14,7 +14,8 @@ internal static class ExitPhrases
     private static readonly string[] DataErrors =
         ["checksum", "is corrupt", "damaged", "data is missing", "remove this member"];
 
-    /// <summary>Guesses why a member's process has exited.</summary>
+    /// <summary>Guesses why a member's process has exited, from phrases in its log. This is for releases that do not
+    /// state the reason themselves.</summary>
     /// <param name="message">The end of the member's log.</param>
     /// <param name="error">The error with which the member's process exited by itself; empty if the process was
     /// killed.</param>
@@ -24,6 +25,8 @@ internal static class ExitPhrases
             return ExitReason.NoRoomToRepair;
         if (BlamesEnvironment(message))
             return ExitReason.Environment;
+
+        // "Outvoted" means that the member's data differs from that of the other members.
         if (Has(error, "found data inconsistency with peers"))
             return ExitReason.Outvoted;
         return Has(error, DataErrors) ? ExitReason.DatabaseDamaged : ExitReason.Other;

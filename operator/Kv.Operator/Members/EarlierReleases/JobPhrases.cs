@@ -14,10 +14,13 @@ internal static partial class JobPhrases
     /// a new snapshot if the file is missing.</summary>
     public static string[] VerifyCommand(string url) => ["snapshot", "take", NoEndpoints, $"--to={url}"];
 
-    /// <summary>Derives the reason for a Job's failure from the text of its error.</summary>
+    /// <summary>Derives the reason for a Job's failure from the text of its error. This is for Jobs that run a kv-node
+    /// release before 10.5.0, whose result states no reason.</summary>
     /// <param name="arguments">The arguments of the kv-node command that has failed.</param>
     public static JobFailure ReasonOf(string error, IList<string> arguments)
     {
+        // A small "label" file beside each backup names the backup's owner. These two errors mean that the label names
+        // another owner, or is missing.
         if (OwnerIn(error) is not null)
             return JobFailure.OtherOwner;
         if (error.Contains("has no owner label", StringComparison.Ordinal))

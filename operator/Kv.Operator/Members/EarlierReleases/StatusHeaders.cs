@@ -37,12 +37,17 @@ internal static partial class StatusHeaders
         return Translate(await call, await call.ResponseHeadersAsync);
     }
 
+    /// <summary>Tells a member of a release before 10.5.0 whether it runs in a zone that is preferred for the leader.
+    /// Those releases have no call for that, and take it as a header of Maintenance.Status.</summary>
     public static async Task SetPreferredAsync(CallInvoker member, bool isPreferred, CallOptions options)
     {
         Metadata headers = [.. options.Headers ?? [], new(Preferred, isPreferred ? "yes" : "no")];
         await new Maintenance.MaintenanceClient(member).StatusAsync(new StatusRequest(), options.WithHeaders(headers));
     }
 
+    /// <summary>Builds a member's description from its response to Maintenance.Status and that response's headers, in
+    /// which kv-node releases before 10.5.0 report their further state. A missing header leaves its field at the
+    /// default.</summary>
     public static MemberDescription Translate(StatusResponse status, Metadata headers)
     {
         var described = new MemberDescription
@@ -58,6 +63,8 @@ internal static partial class StatusHeaders
             LastComparison = ReadHashes(headers.GetValue(Hashes)),
             Clients = ReadClients(headers.GetValue(Clients)),
         };
+
+        // The header has the number of writes and their total duration in seconds, such as "120/0.35".
         if (headers.GetValue(Writes)?.Split('/') is [var count, var seconds] &&
             double.TryParse(seconds, CultureInfo.InvariantCulture, out double sum))
         {
@@ -68,6 +75,8 @@ internal static partial class StatusHeaders
             described.QuotasFingerprint = fingerprint;
         if (headers.GetValue(Preferred) is { } word)
             described.IsPreferred = word == "yes";
+
+        // A seal makes the cluster refuse all writes, as during a switchover to another site.
         if (headers.GetValue(Seals.Header) is { } seal)
             described.Seal = seal;
         return described;
