@@ -43,6 +43,9 @@ internal static class JobDeadline
         Set(job, IdleMax, runMax);
     }
 
+    /// <summary>Checks whether a Job's container has exceeded the run time that the operator has noted in an annotation
+    /// of the Job. Kubernetes' own deadline cannot enforce that limit, because it includes the wait for a
+    /// node.</summary>
     /// <param name="runningSince">When the Job's container started, or null if the container is not running.</param>
     /// <returns>A condition that describes the failure if the Job's container has run for too long, and otherwise
     /// null.</returns>

@@ -87,6 +87,8 @@ internal static class JobResources
     private static bool HasScratch(V1ResourceRequirements resources) =>
         resources.Requests?.ContainsKey(Ephemeral) == true || resources.Limits?.ContainsKey(Ephemeral) == true;
 
+    /// <summary>Returns a copy of a Job's resources with a request for the given ephemeral storage and, if
+    /// <paramref name="isLimited"/> is true, with an equal limit.</summary>
     private static V1ResourceRequirements WithScratch(
         V1ResourceRequirements resources, ResourceQuantity amount, bool isLimited)
     {

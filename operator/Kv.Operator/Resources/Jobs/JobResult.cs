@@ -64,7 +64,9 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
     /// is no such pod.</summary>
     public V1Pod? LingeringPod { get; private init; }
 
-    /// <summary>Reads a Job's result from those of the pods that the Job owns.</summary>
+    /// <summary>Reads a Job's result from the Job's pods: how far the kv-node container has come, the JSON result or
+    /// error in its termination message, and what keeps the Job from finishing. Pods of other owners are
+    /// ignored.</summary>
     /// <param name="warnings">Warning events of the namespace.</param>
     public static JobResult Of(IEnumerable<V1Pod> pods, V1Job job, IEnumerable<Corev1Event> warnings)
     {
@@ -112,7 +114,11 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
         }
     }
 
-    /// <summary>Returns why the Job is stuck or has failed, or null if no problem is known.</summary>
+    /// <summary>Returns why the Job is stuck or has failed, or null if no problem is known. The text is a clause about
+    /// the Job, such as "its pod cannot start".</summary>
+    /// <param name="own">All pods of the Job, the oldest first.</param>
+    /// <param name="counted">The pods that count as attempts, which excludes evicted pods that the Job will
+    /// replace.</param>
     private static string? FindProblem(V1Job job, V1Pod[] own, V1Pod[] counted, IEnumerable<Corev1Event> warnings)
     {
         if (own.Length == 0)
@@ -126,6 +132,9 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
     private static V1ContainerState? StateOf(V1Pod pod) =>
         pod.Status.ContainerStatuses?.FirstOrDefault(each => each.Name == ToolPod.Container)?.State;
 
+    /// <summary>Returns the time since which a Job has had no running kv-node container, so that a Job which makes no
+    /// progress can be ended. That is the latest time at which the Job or a pod was created, or a pod ended. Returns
+    /// null while the container runs.</summary>
     private static DateTime? IdleSinceOf(V1Job job, V1Pod[] pods)
     {
         // A pod that is being deleted does not count as running, because a pod on a dead node still reports a running
@@ -160,6 +169,11 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
         return isWaitingToStart ? LastWarning(warnings, pod.Uid(), "its pod cannot start") : null;
     }
 
+    /// <summary>Describes the latest warning event of a Job or a pod, for a status message; null if there is none.
+    /// Warnings about scheduling and about the Job's own failure are skipped, because conditions report
+    /// those.</summary>
+    /// <param name="uid">The UID of the Job or the pod.</param>
+    /// <param name="effect">The clause that begins the message, such as "its pod cannot start".</param>
     private static string? LastWarning(IEnumerable<Corev1Event> warnings, string uid, string effect)
     {
         Corev1Event? last = warnings.Where(each => each.InvolvedObject.Uid == uid)
@@ -168,6 +182,8 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
         return last is null ? null : $"{effect} ({last.Reason}): {last.Message}";
     }
 
+    /// <summary>Says why one pod of a Job has failed or cannot start, as a clause for a status message. Returns null if
+    /// the pod is running, has succeeded, or is starting normally.</summary>
     private static string? ProblemOf(V1Pod pod)
     {
         V1ContainerState? state = StateOf(pod);
@@ -193,6 +209,8 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
         return unscheduled is null ? null : $"its pod cannot be scheduled: {unscheduled.Message}";
     }
 
+    /// <summary>Parses the JSON result that kv-node writes as a container's termination message. Returns null if the
+    /// message is empty or is something else, such as the end of a log.</summary>
     private static Message? ParseMessage(string? text)
     {
         try
@@ -218,6 +236,8 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
         bool? Locked,
         DateTimeOffset? LockedUntil)
     {
+        /// <summary>Returns the kind of error that ended the Job. If an earlier release of kv-node has stated no
+        /// reason, the kind is guessed from the error's text and the Job's arguments.</summary>
         public JobFailure FailureOf(V1Job job)
         {
             if (Reason is null)
@@ -225,6 +245,8 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
             return Enum.TryParse(Reason, out JobFailure known) ? known : JobFailure.Other;
         }
 
+        /// <summary>Returns the owner that is recorded beside a backup file, if the Job failed because the file belongs
+        /// to that other owner; otherwise null.</summary>
         public string? OtherOwner()
         {
             if (Reason is null)

@@ -50,7 +50,9 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
             ? JobResources.ForStreaming(layout.Working.Spec.Resources)
             : JobResources.DefaultsFor(layout.Working.Spec.Resources);
 
-    /// <summary>Returns the bytes of temporary disk space that the container's kv-node command needs.</summary>
+    /// <summary>Returns the bytes of temporary disk space that the container's kv-node command needs. A test restore of
+    /// the continuous backup needs room for the whole database. So does a snapshot to S3 with an older image, which
+    /// writes a local copy first. A streamed snapshot needs room only to compute its hash.</summary>
     private static long ScratchBytesOf(V1Container container, V1KvCluster cluster)
     {
         bool isToS3 = container.Args?.Any(flag => flag.StartsWith("--to=s3:", StringComparison.Ordinal)) == true;
@@ -64,13 +66,21 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
         };
     }
 
+    /// <summary>Creates a Job, unless it already exists, after choosing its container's CPU, memory and temporary disk
+    /// space. If there are several choices, the Job gets the first that the namespace's quotas and LimitRanges
+    /// admit.</summary>
+    /// <param name="given">The resources that the user has set for this Job; null to use spec.snapshots.resources, or
+    /// else defaults that follow the members' resources.</param>
     private async Task CreateAsync(
         V1Job job, ClusterLayout layout, V1ResourceRequirements? given, CancellationToken cancellationToken)
     {
+        // This hash later shows whether a Job that cannot start was built from settings that have since changed.
         job.SetAnnotation(Settings, SettingsOf(layout));
         V1Container container = job.Spec.Template.Spec.Containers[0];
         given ??= layout.Spec.Snapshots?.Resources;
         V1ResourceRequirements[] choices = given is null ? DefaultResourcesOf(container, layout) : [given];
+
+        // "Scratch" is ephemeral storage. Choices that request it are added only if the Job needs much of it.
         V1ResourceRequirements[] choicesWithScratch =
             JobResources.WithScratch(choices, ScratchBytesOf(container, layout.Cluster));
         bool needsScratch = choicesWithScratch.Length > choices.Length;
@@ -94,12 +104,16 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
         }
     }
 
+    /// <summary>Creates the Job for a KvSnapshot, and returns a refusal by the API server instead of throwing
+    /// it.</summary>
     /// <returns>A message that says why the API server rejected the Job, or null if the Job now exists.</returns>
     public Task<string?> TryStartAsync(
         V1Job job, V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken) =>
         RefusalOfAsync(StartAsync(job, snapshot, layout, cancellationToken));
 
-    /// <inheritdoc cref="TryStartAsync"/>
+    /// <summary>Waits for the creation of a Job, and turns a refusal by the API server into a message for a
+    /// status.</summary>
+    /// <returns>The message, or null if the Job now exists.</returns>
     public static async Task<string?> RefusalOfAsync(Task starting)
     {
         try
@@ -114,6 +128,8 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
         }
     }
 
+    /// <summary>Reads a Job's progress and result from its pods and from the namespace's warning events. Warnings are
+    /// ignored in the Job's first seconds, when most of them resolve themselves.</summary>
     public async Task<JobResult> ReadAsync(V1Job job, CancellationToken cancellationToken)
     {
         IList<V1Pod> pods =
@@ -242,6 +258,8 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
         return choices[0];
     }
 
+    /// <summary>Lists the warning events in a Job's namespace, which may explain why the Job's pod does not start.
+    /// Returns none if the API server refuses the request.</summary>
     private async Task<IList<Corev1Event>> ListWarningsAsync(V1Job job, CancellationToken cancellationToken)
     {
         try

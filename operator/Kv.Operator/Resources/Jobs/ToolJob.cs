@@ -16,6 +16,8 @@ internal static class ToolJob
     /// node.</summary>
     public const string Disruption = "DisruptionTarget";
 
+    /// <summary>Builds the common part of every Job in which the operator runs a kv-node command, such as taking a
+    /// snapshot. The caller adds the command.</summary>
     /// <param name="serviceAccount">Null to use the service account of the cluster's snapshot Jobs.</param>
     /// <returns>A Job whose container has no command yet. The Job makes one attempt, but a pod that Kubernetes evicts
     /// does not count as an attempt.</returns>

@@ -18,8 +18,9 @@ namespace Kv.Operator.Resources.MemberPods;
 /// or nothing.</param>
 public sealed record ClaimHome(string Claim, string Uid, string Volume, string Kubernetes, string Bootstrap)
 {
-    /// <summary>Returns the identity that the claim has now, for comparison with the identity that is stored in the
-    /// claim's annotation.</summary>
+    /// <summary>Returns the identity that a member's claim has now: its name, UID and volume, the Kubernetes cluster,
+    /// and the origin of the data. If the identity that is stored in the claim's annotation differs, a backup tool may
+    /// have copied the claim.</summary>
     public static ClaimHome Of(ClusterLayout layout, V1PersistentVolumeClaim claim) => new(
         $"{layout.Namespace}/{claim.Name()}",
         claim.Uid(),
@@ -32,7 +33,8 @@ public sealed record ClaimHome(string Claim, string Uid, string Volume, string K
             _ => "",
         });
 
-    /// <summary>Parses the identity that is stored in the claim's annotation.</summary>
+    /// <summary>Parses the identity that is stored in the claim's annotation. That identity says in which claim, volume
+    /// and Kubernetes cluster the member's data was written.</summary>
     /// <returns>Null if the claim lacks the annotation.</returns>
     public static ClaimHome? Read(V1PersistentVolumeClaim claim)
     {

@@ -36,6 +36,8 @@ public static class MemberPod
     /// on how this pod starts. Only the template counts for <see cref="HashOf"/>.</summary>
     /// <param name="initialCluster">The value of --initial-cluster, which is used only if the member joins a
     /// cluster.</param>
+    /// <param name="start">How the member starts, for example whether it forms a new cluster, joins one, resumes from
+    /// its own data, or is the survivor from which a cluster that has lost its quorum is rebuilt.</param>
     /// <param name="isServing">Whether the pod gets the label by which the clients' Service selects it.</param>
     public static V1Pod Build(
         ClusterLayout layout, string member, PodStart start, string initialCluster, bool isServing)
@@ -80,7 +82,8 @@ public static class MemberPod
 
     /// <summary>Returns the hash of the members' pod template. A pod that is annotated with another hash is outdated.
     /// The hash covers the pod as the operator builds it, and not as it is stored, because the API server adds defaults
-    /// and may rewrite images.</summary>
+    /// and may rewrite images. The further host names that peers may have are hashed too, although their flag is not in
+    /// the template.</summary>
     public static string HashOf(ClusterLayout layout)
     {
         V1Pod pod = Template(layout, "member");
@@ -126,6 +129,9 @@ public static class MemberPod
         _ => node?.DeepClone(),
     };
 
+    /// <summary>Builds the part of a member's pod that follows from the cluster's spec alone, without the flags that
+    /// say whether the member forms or joins a cluster. This part is hashed, so any change to it restarts the
+    /// members.</summary>
     private static V1Pod Template(ClusterLayout layout, string member)
     {
         KvClusterSpec spec = layout.Spec;
@@ -159,6 +165,8 @@ public static class MemberPod
         return pod;
     }
 
+    /// <summary>Builds the kv-node container of a member's pod, with its flags, variables, ports, probes and
+    /// mounts.</summary>
     private static V1Container NodeContainer(ClusterLayout layout, string member) => new()
     {
         Name = Container,
@@ -185,6 +193,8 @@ public static class MemberPod
         VolumeMounts = VolumeMounts(layout),
     };
 
+    /// <summary>Returns the mounts of a member's kv-node container: the data and /tmp and, if the spec uses them, the
+    /// volume for the write-ahead log, the certificates and the key that signs JWTs.</summary>
     private static List<V1VolumeMount> VolumeMounts(ClusterLayout layout)
     {
         List<V1VolumeMount> mounts =
@@ -206,6 +216,8 @@ public static class MemberPod
     private static V1VolumeMount ReadOnlyMount(string name, string path) =>
         new() { Name = name, MountPath = path, ReadOnlyProperty = true };
 
+    /// <summary>Returns the volumes of a member's pod: the data claim and /tmp and, if the spec uses them, the claim
+    /// for the write-ahead log and the Secrets with the certificates and the key that signs JWTs.</summary>
     private static List<V1Volume> Volumes(ClusterLayout layout, string member)
     {
         List<V1Volume> volumes =
@@ -213,6 +225,9 @@ public static class MemberPod
             ClaimVolume("data", ClusterLayout.VolumeNameOf(member)),
             new V1Volume { Name = "tmp", EmptyDir = new V1EmptyDirVolumeSource() },
         ];
+
+        // While a port's certificate issuer changes, members mount the "bridge" instead of the issuer's Secret. The
+        // bridge is a temporary Secret that can hold the CAs of both issuers.
         string SecretOf(TlsPort port, string issued) =>
             layout.TlsState.Of(port).MountsBridge ? layout.BridgeSecretOf(port) : issued;
         if (layout.Spec.Storage.Log is not null)

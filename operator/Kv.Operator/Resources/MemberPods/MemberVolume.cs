@@ -31,6 +31,9 @@ public static class MemberVolume
             claim.SetAnnotation(key, string.Join(',', OptionsOf(claim, key).Union([option])));
     }
 
+    /// <summary>Builds the PersistentVolumeClaim for a member's data. The claim has no owner reference, and is
+    /// annotated so that Argo CD leaves it alone, because only the operator knows when the data may be
+    /// deleted.</summary>
     public static V1PersistentVolumeClaim Build(ClusterLayout layout, string member)
     {
         Dictionary<string, string> labels = layout.Labels();

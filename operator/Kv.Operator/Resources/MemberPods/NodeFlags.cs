@@ -14,9 +14,10 @@ internal static class NodeFlags
 
     private const string PeerUrlFlag = "--initial-advertise-peer-urls=";
 
-    /// <summary>Returns a member's flags, without the bootstrap flags. While TLS is being turned on or off, a port
-    /// passes through two modes that accept both TLS and plain text. Both modes get the same flags, so that the step
-    /// between them needs no restart.</summary>
+    /// <summary>Returns a member's flags, without those that say whether the member forms or joins a cluster
+    /// (--initial-cluster and the like). While TLS is being turned on or off, a port passes through two modes that
+    /// accept both TLS and plain text. Both modes get the same flags, so that the step between them needs no
+    /// restart.</summary>
     public static IEnumerable<string> Of(ClusterLayout layout, string member)
     {
         (TlsState client, TlsState peer) = layout.TlsState;
@@ -59,6 +60,8 @@ internal static class NodeFlags
         _ => $"http://{host}:{port},https://{host}:{port}",
     };
 
+    /// <summary>Translates spec.options into kv-node's flags, which have etcd's names. Returns none if the spec has no
+    /// options.</summary>
     private static IEnumerable<string> Options(KvClusterSpec spec)
     {
         if (spec.Options is not { } options)
@@ -80,6 +83,8 @@ internal static class NodeFlags
             yield return "--metrics=extensive";
     }
 
+    /// <summary>Translates spec.compaction into the flags for automatic compaction, by time or by number of
+    /// revisions.</summary>
     private static IEnumerable<string> Compaction(KvClusterSpec spec)
     {
         if (spec.Compaction?.KeepMinutes is { } minutes)
@@ -95,6 +100,9 @@ internal static class NodeFlags
         }
     }
 
+    /// <summary>Returns a member's TLS flags for the client port and the peer port, which name the certificate files in
+    /// the given folders. Peers must always present a certificate, and clients only if the spec requires
+    /// that.</summary>
     private static IEnumerable<string> Tls(ClusterLayout layout, string clientFolder, string peerFolder)
     {
         if (layout.HasClientTls)

@@ -11,6 +11,8 @@ internal static class NodeVariables
     private const string ResourceAttributes = $"{EnvVariable.Prefix}RESOURCE_ATTRIBUTES";
     private const string Etcdctl = "ETCDCTL_";
 
+    /// <summary>Returns the environment of a member's kv-node container. If spec.env is set, the user's variables are
+    /// added, after the node's name and address and the OpenTelemetry attributes that identify the member.</summary>
     public static IEnumerable<V1EnvVar> Of(ClusterLayout layout, string member)
     {
         yield return FromField("POD_IP", "status.podIP");
@@ -70,8 +72,8 @@ internal static class NodeVariables
             shared.Any(other => other.Value?.Contains($"$({each.Name})", StringComparison.Ordinal) == true));
     }
 
-    /// <summary>Returns a variable of <c>spec.env</c> with the value that a running pod has for that variable.
-    /// </summary>
+    /// <summary>Returns a variable of <c>spec.env</c> with the value that a running pod has for that variable. This
+    /// serves to reconstruct the settings from which the pod was built, if the status has lost them.</summary>
     public static EnvVariable AsRunning(EnvVariable given, V1EnvVar running)
     {
         // The pod's resource attributes also name the pod's own member, so they cannot serve as a value of the spec.
@@ -88,9 +90,9 @@ internal static class NodeVariables
         };
     }
 
-    // Builds the value of OTEL_RESOURCE_ATTRIBUTES. The attribute names follow OpenTelemetry's semantic conventions for
-    // services and Kubernetes. If a name appears twice, kv-node uses the last value, so the attributes that the user
-    // appends override these defaults.
+    /// <summary>Builds the value of OTEL_RESOURCE_ATTRIBUTES, which identifies a member in its telemetry. The attribute
+    /// names follow OpenTelemetry's semantic conventions for services and Kubernetes. If a name appears twice, kv-node
+    /// uses the last value, so the attributes that the user appends override these defaults.</summary>
     private static string Attributes(ClusterLayout layout, string member) => string.Join(
         ',',
         $"service.name={layout.Name}",

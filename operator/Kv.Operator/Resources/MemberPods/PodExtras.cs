@@ -10,6 +10,8 @@ namespace Kv.Operator.Resources.MemberPods;
 /// <summary>Adds the user's extra flags, containers, volumes and mounts from spec.pod to a member's pod.</summary>
 internal static class PodExtras
 {
+    /// <summary>Adds the user's extra flags, mounts, containers, init containers and volumes from spec.pod to a
+    /// member's pod.</summary>
     /// <exception cref="JsonException">A part of spec.pod is invalid.</exception>
     public static void AddTo(V1PodSpec pod, PodSpec? extras)
     {
@@ -32,6 +34,7 @@ internal static class PodExtras
         string partBeingParsed = "spec.pod.securityContext";
         try
         {
+            // The result is not needed. The call only shows whether the user's security context can be parsed.
             _ = RestrictedProfile.OfPod(layout.Spec);
             partBeingParsed = "A container, volume or mount in spec.pod";
             IEnumerable<V1Container> containers =
@@ -61,8 +64,9 @@ internal static class PodExtras
             ? $"spec.pod has a {kind} named {taken}, which is one of the operator's. Choose another name."
             : null;
 
-    // Returns a message if the user's mount is at or below the member's data or log folder, and otherwise null. Such a
-    // mount would hide the data, so the member would start empty and write to a volume that is not kept.
+    /// <summary>Returns a message if the user's mount is at or below the member's data or log folder, and otherwise
+    /// null. Such a mount would hide the data, so the member would start empty and write to a volume that is not
+    /// kept.</summary>
     private static string? ProblemOf(V1VolumeMount mount)
     {
         string path = Path.GetFullPath(mount.MountPath ?? "", "/").TrimEnd('/') + "/";
@@ -73,6 +77,9 @@ internal static class PodExtras
             : null;
     }
 
+    /// <summary>Returns a message if a user may not pass this flag to the members through spec.pod.flags, and otherwise
+    /// null. A flag is forbidden if it is on the list of reserved flags, or if the operator sets it for this
+    /// cluster.</summary>
     private static string? ProblemOf(ClusterLayout layout, string flag)
     {
         string name = flag.TrimStart('-').Split('=')[0];

@@ -14,6 +14,9 @@ internal static class Spread
     private const string ZoneKey = "topology.kubernetes.io/zone";
     private const string Replaces = $"{Names.Group}/replaces";
 
+    /// <summary>Returns the affinity of a member's pod. That is the user's own affinity if the spec has one, and
+    /// otherwise a required or preferred anti-affinity that puts each member on a separate node. Returns null if that
+    /// spreading is off.</summary>
     /// <exception cref="JsonException">The spec's affinity is invalid.</exception>
     public static V1Affinity? Affinity(ClusterLayout layout)
     {
@@ -36,6 +39,8 @@ internal static class Spread
         };
     }
 
+    /// <summary>Returns the constraint that spreads the members' pods evenly over zones, as a requirement or, by
+    /// default, as a preference. Returns null if the spec turns that spreading off.</summary>
     public static IList<V1TopologySpreadConstraint>? OverZones(ClusterLayout layout)
     {
         SpreadRule rule = layout.Spec.Scheduling?.ZoneSpread ?? SpreadRule.Preferred;
@@ -102,6 +107,9 @@ internal static class Spread
             zones.LabelSelector.MatchExpressions = staying;
         if (SeparateNodesRule(pod, layout) is not { } rule)
             return;
+
+        // The label Replaces names the member whose place a pod takes. This pod ignores the leaving members and its own
+        // future replacement, and is labelled as the replacement of the first leaving member.
         rule.LabelSelector.MatchExpressions = [.. staying, NotIn(Replaces, pod.Name())];
         pod.SetLabel(Replaces, leaving.FirstOrDefault());
     }

@@ -29,6 +29,7 @@ public static class VolumePreparation
     /// continuous backup of a cluster's log).</summary>
     public static List<string> RestoreArguments(ClusterLayout layout, string member, RestoreSource source)
     {
+        // A URL that names a folder of snapshots makes kv-node look for the newest snapshot in it.
         bool searchesFolder = source is { IsFolder: true, Archive: null };
         List<string> arguments =
         [
@@ -65,11 +66,15 @@ public static class VolumePreparation
         PlaceLog(pod);
     }
 
-    /// <summary>Adds the init container that turns the data which a standby has replayed into the data of the promoted
-    /// cluster's first member. The container needs no access to the backup that the standby replayed.</summary>
+    /// <summary>Adds the init container with which a standby becomes a serving cluster (a promotion). A standby has
+    /// replayed the continuous backup of a source cluster onto a volume, and the container turns that data into the
+    /// data directory of the first member. It needs no access to the backup.</summary>
     /// <param name="recovery">The record of the standby's promotion.</param>
     public static void Promote(V1Pod pod, ClusterLayout layout, RecoveryRecord recovery)
     {
+        // A planned switchover has a seal: an entry in the source's log after which the source refused all writes, so
+        // the standby has every write. A forced promotion may lack writes, so it raises the revision and marks the
+        // history as compacted, which makes clients read their keys again.
         string[] modeFlags = recovery.Seal is { } seal
             ? [$"--seal={seal}"]
             : ["--force", $"--bump-revision={SnapshotSource.DefaultBump}", "--mark-compacted"];
@@ -141,9 +146,10 @@ public static class VolumePreparation
     }
 
     /// <summary>Adds the init container that turns data which was copied from another cluster's member into the data of
-    /// a new cluster's first member.</summary>
-    /// <param name="occasion">A text that becomes part of the cluster token, so that the new cluster gets a new ID even
-    /// if the same KvCluster formed the cluster that was copied.</param>
+    /// a new cluster's first member. Such data, for example on a volume that a backup tool has restored, still has the
+    /// original cluster's ID and member list.</summary>
+    /// <param name="occasion">A text that becomes part of --initial-cluster-token, so that the new cluster gets a new
+    /// ID even if the same KvCluster formed the cluster that was copied.</param>
     /// <param name="newRevision">The lowest revision with which the new cluster may begin; 0 for no minimum.</param>
     public static void Detach(V1Pod pod, ClusterLayout layout, string member, string occasion, long newRevision = 0)
     {
@@ -161,8 +167,10 @@ public static class VolumePreparation
         container.Env = [.. container.Env!, .. RootLogin(layout), .. RevisionFloorVariables(newRevision)];
     }
 
-    /// <summary>Adds the init containers that copy a surviving member's data to a backup folder on its volume, before a
-    /// recovery starts the member with --force-new-cluster.</summary>
+    /// <summary>Adds the init containers that copy a surviving member's data to a backup folder on its volume, before
+    /// the operator rebuilds a cluster that has lost its quorum (a recovery) by starting that member with
+    /// --force-new-cluster. The member also gets the lowest revision with which it may begin, if the recovery has
+    /// one.</summary>
     public static void Keep(V1Pod pod, RecoveryRecord recovery)
     {
         string number = recovery.Number.ToString(CultureInfo.InvariantCulture);
@@ -201,6 +209,8 @@ public static class VolumePreparation
         };
     }
 
+    /// <summary>Returns the flags with which a restore, or the promotion of a standby, writes the data directory of a
+    /// new cluster whose only member is the given one.</summary>
     private static string[] MemberFlags(ClusterLayout layout, string member) =>
     [
         $"--data-dir={MemberPod.DataDirectory}",

@@ -13,6 +13,9 @@ internal static class IngressRules
 
     public const string SnapshotAppName = "kv-snapshot";
 
+    /// <summary>Returns the ingress rules of a cluster's NetworkPolicy. The peer port admits only the members and the
+    /// sources that the spec lists. The client and metrics ports are open to all unless the spec lists sources for
+    /// them, to which the pods that the cluster itself needs are then added.</summary>
     public static V1NetworkPolicyIngressRule[] Of(ClusterLayout layout)
     {
         NetworkPolicySpec spec = layout.Spec.NetworkPolicy ?? new NetworkPolicySpec();
@@ -39,6 +42,8 @@ internal static class IngressRules
         Ports = [new V1NetworkPolicyPort { Port = port, Protocol = "TCP" }],
     };
 
+    /// <summary>Converts a source of traffic from the KvCluster's spec, which is an IP range or a selection of pods, to
+    /// a NetworkPolicy's form.</summary>
     private static V1NetworkPolicyPeer ToPeer(NetworkSource source) => source.Cidr is { } range
         ? new V1NetworkPolicyPeer { IpBlock = new V1IPBlock { Cidr = range } }
         : new V1NetworkPolicyPeer

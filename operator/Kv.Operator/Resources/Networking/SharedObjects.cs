@@ -36,6 +36,8 @@ public static class SharedObjects
         foreach ((string key, string value) in annotations ?? new Dictionary<string, string>())
             metadata.Annotations!.TryAdd(key, value);
         Dictionary<string, string> selector = layout.Selector();
+
+        // The operator gives this label only to the pods of voting members.
         selector[Names.Serving] = "true";
         return new V1Service
         {
@@ -60,6 +62,8 @@ public static class SharedObjects
         bool mayEvictOnlyMember = size == 1 && !isPinned &&
             (layout.Spec.Disruption ?? new DisruptionSpec()).AllowSingleMemberEviction;
         Dictionary<string, string> selector = layout.Selector();
+
+        // The operator gives this label only to the pods of voting members, so learners do not count for the budget.
         selector[Names.Serving] = "true";
         return new V1PodDisruptionBudget
         {

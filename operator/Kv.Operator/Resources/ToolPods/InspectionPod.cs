@@ -17,6 +17,11 @@ public static class InspectionPod
 {
     private const string ResultFile = "/dev/termination-log";
 
+    /// <summary>Builds a pod that reports what a member's volume holds after a backup tool has restored it, without
+    /// starting the member. It is the member's own pod, so that it gets the same volumes and placement, but runs only
+    /// <c>kv-node data inspect</c>.</summary>
+    /// <param name="claimUid">The UID of the inspected claim. It is noted on the pod, so that the result counts only
+    /// for that claim.</param>
     public static V1Pod Build(ClusterLayout layout, string member, string claimUid)
     {
         V1Pod pod = MemberPod.Build(layout, member, PodStart.Resume, "", isServing: false);
@@ -34,6 +39,8 @@ public static class InspectionPod
         return ToolPod.WithRules(pod, layout);
     }
 
+    /// <summary>Reads the result of a pod that inspects what a member's restored volume holds. The result has the
+    /// volume's contents, or a failure, or neither while the container has not ended.</summary>
     /// <returns>The progress or the result of the inspection, or null if the pod is not an inspection pod.</returns>
     public static VolumeInspection? Read(V1Pod pod, ClusterLayout layout)
     {
@@ -67,6 +74,8 @@ public static class InspectionPod
         }
     }
 
+    /// <summary>Converts the JSON of <c>kv-node data inspect</c> into a description of the data on a member's volume.
+    /// For an empty or damaged volume, the description has only the problem.</summary>
     private static VolumeContents Parse(JsonNode result, ClusterLayout layout, string member)
     {
         if ((bool?)result["empty"] == true)
@@ -74,6 +83,8 @@ public static class InspectionPod
         if ((string?)result["damaged"] is { } cause)
             return new VolumeContents { Problem = cause };
 
+        // HasOwnAddress below says whether the peer URL in the data is this member's own. A copy from another cluster
+        // normally has that cluster's URL.
         string clusterId = (string?)result["clusterId"] ?? throw new FormatException("The cluster ID is missing.");
         return new VolumeContents
         {

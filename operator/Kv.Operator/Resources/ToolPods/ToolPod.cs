@@ -28,11 +28,15 @@ internal static class ToolPod
     // allocations.
     private const string YoungGenerationMaxBytes = "400000";
 
+    /// <summary>Builds the pod template for a helper that runs a kv-node command beside the members, such as a Job. The
+    /// caller adds the command.</summary>
     /// <param name="label">The label by which the operator later finds the pod.</param>
     /// <param name="serviceAccount">Null to use the service account of the cluster's snapshot Jobs.</param>
     /// <returns>The template of a pod that is never restarted, and whose container has no command yet.</returns>
     public static V1PodTemplateSpec Template(ClusterLayout layout, ToolLabel label, string? serviceAccount)
     {
+        // After a failed rollout, Working has the last settings with which a member works, so that a faulty change of
+        // the spec does not break the helpers too. Otherwise it is the same layout.
         layout = layout.Working;
         var template = new V1PodTemplateSpec
         {
@@ -45,8 +49,8 @@ internal static class ToolPod
         return WithRules(template, layout);
     }
 
-    /// <summary>Returns a copy of a pod or a pod template, to which <see cref="ToolPodRules"/> have been
-    /// applied.</summary>
+    /// <summary>Returns a copy of a pod or a pod template, with the settings that all helper pods need
+    /// (<see cref="ToolPodRules"/>), such as no service account token and no Velero backup.</summary>
     public static TPod WithRules<TPod>(TPod pod, ClusterLayout layout)
     {
         JsonNode json = KubernetesJson.SerializeToNode(pod);
@@ -79,14 +83,17 @@ internal static class ToolPod
         return pod;
     }
 
-    /// <summary>Returns a hash of the pod spec that every tool pod derives from the cluster's settings. A changed hash
-    /// shows that an existing Job or pod was built from older settings.</summary>
+    /// <summary>Returns a hash of the pod spec that every helper pod (any pod of the cluster that is not a member)
+    /// derives from the cluster's settings. A changed hash shows that an existing Job or pod was built from older
+    /// settings.</summary>
     public static string SettingsOf(ClusterLayout layout)
     {
         var template = new V1PodTemplateSpec { Spec = Pod(layout.Working, serviceAccount: null) };
         return ShortHash.Of(KubernetesJson.Serialize(WithRules(template, layout).Spec));
     }
 
+    /// <summary>Returns the labels that the operator gives to a helper's pod and Job, including the one by which it
+    /// finds them.</summary>
     public static Dictionary<string, string> OwnLabels(ToolLabel label) => new()
     {
         [Names.AppName] = IngressRules.SnapshotAppName, // The charts' network policies select pods by this label.
@@ -100,6 +107,8 @@ internal static class ToolPod
     private static IEnumerable<KeyValuePair<string, string>> UserLabels(ClusterLayout layout) =>
         layout.Spec.PodMetadata?.Labels?.Where(each => !layout.Labels().ContainsKey(each.Key)) ?? [];
 
+    /// <summary>Builds the pod spec that all helper pods, such as those of Jobs, start from. It has one kv-node
+    /// container without a command, may run on the same nodes as the members, and has a temporary folder.</summary>
     private static V1PodSpec Pod(ClusterLayout layout, string? serviceAccount) => new()
     {
         RestartPolicy = "Never",

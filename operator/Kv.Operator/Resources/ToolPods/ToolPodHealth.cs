@@ -13,7 +13,8 @@ internal static class ToolPodHealth
     /// no readiness probe, so this state means that the pod's node has stopped responding.</summary>
     private static readonly TimeSpan SilentNodeLimit = TimeSpan.FromSeconds(30);
 
-    /// <summary>Whether the pod has ended, or is lost with its node.</summary>
+    /// <summary>Whether the pod of a long-running helper has ended, or is lost with its node, and so must be
+    /// replaced.</summary>
     public static bool IsDead(V1Pod pod, string container, DateTime now)
     {
         if (pod.Status.Phase is "Failed" or "Succeeded")
@@ -23,6 +24,8 @@ internal static class ToolPodHealth
         if (!seemsToRun || pod.Spec.ReadinessGates is { Count: > 0 })
             return false;
 
+        // Helper pods have no readiness probe. So if the containers last reported that they were ready, but the pod is
+        // not ready, Kubernetes has lost contact with the node.
         V1PodCondition? ready = pod.Status.Conditions?.FirstOrDefault(each => each.Type == "Ready");
         return ready is { Status: not "True" } && now - ready.LastTransitionTime > SilentNodeLimit;
     }
@@ -30,6 +33,7 @@ internal static class ToolPodHealth
     public static DateTime? RunningSince(V1Pod pod, string container) =>
         StatusOf(pod, container)?.State?.Running?.StartedAt;
 
+    /// <summary>Explains for a status why the container of a long-running helper pod is not running.</summary>
     /// <param name="resourcesField">The field of the KvCluster's spec that sets the pod's memory limit. The message
     /// names this field if the pod ran out of memory.</param>
     /// <returns>The problem that keeps the container from running, or null if the container is running or is merely
@@ -39,6 +43,9 @@ internal static class ToolPodHealth
             ? Assessment.Problem(Reasons.PodNotRunning, $"The pod {pod.Name()} {cause.TrimEnd('.')}.")
             : null;
 
+    /// <summary>Says why a helper pod's container is not running, as the rest of a sentence that begins with the pod's
+    /// name. Returns null if the container is running or is starting normally.</summary>
+    /// <param name="resourcesField">The field of the KvCluster's spec that sets the pod's memory limit.</param>
     private static string? CauseOf(V1Pod pod, V1ContainerStatus? container, string resourcesField)
     {
         if (container?.State?.Running is not null)

@@ -41,13 +41,18 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
             await client.DeleteAsync(pod, token);
     }
 
-    /// <summary>Deletes the helper's dead and superfluous pods, and creates a pod with the wanted settings if there is
-    /// none and nothing stands in the way.</summary>
+    /// <summary>Keeps a long-running helper, such as the pod that continuously backs up a cluster's log, running.
+    /// Deletes the helper's dead and superfluous pods, and creates a pod with the wanted settings if there is none and
+    /// nothing stands in the way.</summary>
     /// <param name="pods">The helper's pods, as <see cref="ListAsync"/> returns them.</param>
+    /// <returns>The pod with the wanted settings, the working pod with earlier settings (the predecessor) that stays
+    /// until the new pod works, and any problem.</returns>
     public async Task<KeptPod> KeepAsync(ClusterLayout layout, WantedPod wanted, V1Pod[] pods, CancellationToken token)
     {
-        V1Pod[] live = LiveOf(layout, pods);
-        V1Pod[] alive = [.. live.Where(pod => !ToolPodHealth.IsDead(pod, wanted.Container, Now))];
+        // Pods of other owners, and pods that are being deleted, are left out. A pod is "alive" if it has neither ended
+        // nor lost their node.
+        V1Pod[] ownPods = LiveOf(layout, pods);
+        V1Pod[] alive = [.. ownPods.Where(pod => !ToolPodHealth.IsDead(pod, wanted.Container, Now))];
         V1Pod? current = Array.Find(alive, wanted.IsMetBy);
 
         // The predecessor is the oldest running pod that is no newer than the current pod. Only the oldest pod is known
@@ -55,9 +60,11 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
         bool IsNewerThanCurrent(V1Pod pod) => pod.CreationTimestamp() > current?.CreationTimestamp();
         V1Pod? predecessor =
             Array.Find(alive, pod => pod != current && !IsNewerThanCurrent(pod) && IsRunning(pod, wanted));
+
+        // If the old pod seems to take the room that the new pod needs on a node, it is deleted below.
         if (predecessor is not null && IsCrowdedOut(current, predecessor))
             predecessor = null;
-        foreach (V1Pod pod in live.Where(pod => pod != current && pod != predecessor))
+        foreach (V1Pod pod in ownPods.Where(pod => pod != current && pod != predecessor))
             await client.DeleteAsync(pod, token);
 
         if (current is not null)
@@ -99,6 +106,8 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
 
         if (!fitsBeside)
             return new KeptPod();
+
+        // Only one pod at a time may use the helper's own claim, so an old pod that mounts it must be gone first.
         if (Array.Find(pods, wanted.MustWaitFor) is { } holder)
             return new KeptPod { Problem = DescribeWait(layout, holder) };
 
@@ -121,20 +130,20 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
         while (true)
         {
             wanted.Pod.Spec.Containers[0].Resources = choices.Dequeue();
-            V1Pod trial = KubernetesJson.Clone(wanted.Pod);
+            V1Pod dryRunPod = KubernetesJson.Clone(wanted.Pod);
 
             // The dry run uses a fixed name, so that the message of a refusal is the same in each pass.
-            trial.Metadata.Name = $"{trial.Metadata.GenerateName}next";
+            dryRunPod.Metadata.Name = $"{dryRunPod.Metadata.GenerateName}next";
             try
             {
-                await client.CreateAsync(trial, OwnWrites.DryRun, token);
+                await client.CreateAsync(dryRunPod, OwnWrites.DryRun, token);
                 return true;
             }
             catch (KubernetesException exception) when (!exception.IsServerFault)
             {
                 if (exception.IsOverQuota && predecessor is not null)
                 {
-                    bool fitsAlone = await PodQuotaUsage.FitsInPlaceOfAsync(client, trial, predecessor, token);
+                    bool fitsAlone = await PodQuotaUsage.FitsInPlaceOfAsync(client, dryRunPod, predecessor, token);
                     if (fitsAlone)
                         return false;
                 }
@@ -145,9 +154,9 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
         }
     }
 
-    /// <summary>Whether the new pod has been unschedulable for too long, and deleting the old pod would probably make
-    /// room. That is assumed if both pods need the same resources and placement, and the scheduler reports no cordoned
-    /// nodes.</summary>
+    /// <summary>Whether a helper's new pod has been unschedulable for too long, and deleting the old pod would probably
+    /// make room. That is assumed if both pods need the same resources and placement, and the scheduler reports no
+    /// cordoned nodes.</summary>
     private bool IsCrowdedOut(V1Pod? successor, V1Pod predecessor)
     {
         V1PodCondition? scheduled = successor?.Status.Conditions?.FirstOrDefault(each => each.Type == "PodScheduled");

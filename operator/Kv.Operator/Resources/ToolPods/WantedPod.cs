@@ -20,8 +20,8 @@ internal sealed record WantedPod(V1Pod Pod, string ResourcesField)
     /// choice that the namespace admits.</summary>
     public IReadOnlyList<V1ResourceRequirements?> Resources { get; init; } = [Pod.Spec.Containers[0].Resources];
 
-    /// <summary>Tells whether an existing pod must be replaced even though its template hash matches that of the wanted
-    /// pod.</summary>
+    /// <summary>Tells whether an existing pod must be replaced even though the hash of its settings matches that of the
+    /// wanted pod.</summary>
     public Func<V1Pod, bool> IsUnfit { get; init; } = _ => false;
 
     /// <summary>Tells whether a given pod with earlier settings may keep running while the wanted pod starts.</summary>
