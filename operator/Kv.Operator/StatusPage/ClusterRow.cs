@@ -40,12 +40,18 @@ internal sealed class ClusterRow(V1KvCluster cluster, IReadOnlyList<V1KvSnapshot
     public (ClusterState, bool, ClusterState) Rank =>
         (State < ClusterState.Hibernated ? State : ClusterState.Hibernated, Warnings.Count == 0, State);
 
+    /// <summary>Renders a cluster's line in the status page's list: its name, state, ready members, size, latest backup
+    /// and warnings.</summary>
+    /// <param name="id">The HTML ID of the cluster's section.</param>
     public Markup Write(string id)
     {
         KvClusterStatus status = cluster.Status ?? new KvClusterStatus();
         string cssClass = ClusterStates.LookOf(State);
         long? bytes = status.Members?.Max(member => member.DbSize);
         Markup size = bytes is null ? Markup.Empty : Markup.Of($"{DisplayFormat.Bytes(bytes.Value)}");
+
+        // The latest backup is the newest verified snapshot, or the end of the continuous backup (the archive) if that
+        // is later.
         DateTime? backup = snapshots.Where(SnapshotReport.IsGood).Select(each => each.Status.CompletedAt)
             .Append(status.Archive?.Until).Max();
         Markup saved = backup is null ? Markup.Of($"no backup") : Markup.Of($"backup {DisplayFormat.Time(backup)}");
@@ -61,8 +67,11 @@ internal sealed class ClusterRow(V1KvCluster cluster, IReadOnlyList<V1KvSnapshot
             """);
     }
 
+    /// <summary>Returns the shortened explanation of a cluster's state for its line on the status page. The text is
+    /// empty if the cluster needs no attention.</summary>
     private string ShortCause(KvClusterStatus status)
     {
+        // The states are ordered by urgency. Hibernated and the states after it need no attention.
         bool needsAttention = State < ClusterState.Hibernated;
         if (!needsAttention)
             return "";
@@ -73,9 +82,14 @@ internal sealed class ClusterRow(V1KvCluster cluster, IReadOnlyList<V1KvSnapshot
         return text.Length > CauseLengthMax ? $"{text[..CauseLengthMax]}…" : text;
     }
 
+    /// <summary>Lists the warnings that the status page shows for a cluster, each as a label and a message. They report
+    /// a problem with the newest snapshot, and conditions such as a missing backup or access without a login.</summary>
+    /// <param name="all">All KvSnapshots of the cluster.</param>
     private static IEnumerable<(string, string)> FindWarnings(V1KvCluster cluster, IReadOnlyList<V1KvSnapshot> all)
     {
         V1KvSnapshot? newest = all.MaxBy(each => each.CreationTimestamp());
+
+        // A snapshot is "unconfirmed" if its hash could not be compared with a member's hash.
         if (newest is { Status.Phase: SnapshotReport.Failed })
             yield return ("Snapshot failed", newest.Status.Message ?? "");
         else if (newest is not null && SnapshotReport.IsUnconfirmed(newest))

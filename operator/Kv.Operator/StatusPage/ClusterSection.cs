@@ -26,6 +26,9 @@ internal sealed class ClusterSection(
     /// unique, because a namespace cannot contain a dot.</summary>
     private string Id => $"c-{Cluster.Namespace()}.{Cluster.Name()}";
 
+    /// <summary>Renders a cluster's whole section of the status page, as a summary line that expands to the
+    /// details.</summary>
+    /// <param name="prefixes">The key prefixes that take the most space in the cluster.</param>
     public Markup Write(IReadOnlyList<PrefixRow> prefixes)
     {
         Markup open = isAlone ? Markup.Of($" open data-attention") : Markup.Empty;
@@ -42,6 +45,9 @@ internal sealed class ClusterSection(
             """);
     }
 
+    /// <summary>Renders the status page's table of the key prefixes that take the most space in the cluster, or nothing
+    /// if none are known. A prefix is shown in its masked form if it has one, because the page needs no
+    /// login.</summary>
     private Markup Prefixes(IReadOnlyList<PrefixRow> prefixes) => prefixes.Count == 0
         ? Markup.Empty
         : Tables.Of(
@@ -56,6 +62,8 @@ internal sealed class ClusterSection(
                 Markup.Of($"{DisplayFormat.Bytes(each.HistoryBytes)}"),
             }));
 
+    /// <summary>Renders the status page's table of the Kubernetes events that this operator has recently published for
+    /// the cluster, or nothing if there are none.</summary>
     private Markup Events() => events.Count == 0
         ? Markup.Empty
         : Tables.Of(
@@ -100,6 +108,8 @@ internal sealed class ClusterSection(
         return Markup.Of($"""<p class="why">Reason <code>{condition.Reason}</code>, reported {when}{message}</p>""");
     }
 
+    /// <summary>Renders the status page's progress bar for a version upgrade, which counts the members that have the
+    /// new version. Renders nothing if no upgrade is in progress.</summary>
     private Markup Upgrade()
     {
         if (_status.Upgrade is not { } upgrade)
@@ -114,6 +124,8 @@ internal sealed class ClusterSection(
             """);
     }
 
+    /// <summary>Renders the status page's line about a recovery in progress, or nothing if there is none. A recovery
+    /// replaces the cluster's members, as in a restore in place or a rebuild after a lost quorum.</summary>
     private Markup Recovery() => _status.Recovery is { } recovery
         ? Markup.Of(
             $"""
@@ -126,8 +138,12 @@ internal sealed class ClusterSection(
         ? Markup.Of($"""<p>Adoption of an etcd cluster: <strong>{adoption.Phase}</strong>.</p>""")
         : Markup.Empty;
 
+    /// <summary>Renders the status page's list of a cluster's key facts, such as its leader, endpoint, version and
+    /// backup times. Facts that do not apply to the cluster are left out.</summary>
     private Markup Facts()
     {
+        // The URL follows the TLS mode that the status records as in force, because the spec may ask for a change that
+        // is not complete. The spec counts only if the status records no mode.
         TlsRecord tls = TlsInForce.Recorded(_status) ?? TlsInForce.Wanted(Cluster.Spec);
         string scheme = tls.Client.UsesTls ? "https" : "http";
         string service = $"{scheme}://{Names.ClientServiceOf(Cluster.Name())}.{Cluster.Namespace()}.svc:2379";
@@ -163,8 +179,8 @@ internal sealed class ClusterSection(
         ? new MemberTable(Cluster).Write($"{Id}-members", $"Members of {Name}", members)
         : Markup.Empty;
 
-    /// <summary>Renders the original members of an etcd cluster that is being adopted, or nothing if there are no such
-    /// members.</summary>
+    /// <summary>Renders the original members of an etcd cluster that is being adopted (taken over by the operator while
+    /// it runs), or nothing if there are no such members.</summary>
     private Markup EtcdMembers()
     {
         if (_status.Adoption?.ForeignMembers is not { Count: > 0 } members)
@@ -183,6 +199,8 @@ internal sealed class ClusterSection(
             }));
     }
 
+    /// <summary>Renders the status page's collapsed table of the cluster's conditions, or nothing if there are
+    /// none.</summary>
     private Markup Conditions()
     {
         if (_status.Conditions is not { Count: > 0 } conditions)

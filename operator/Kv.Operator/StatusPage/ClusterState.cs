@@ -22,6 +22,8 @@ public enum ClusterState
 /// <summary>Summarizes a cluster's conditions as one state.</summary>
 public static class ClusterStates
 {
+    /// <summary>Reduces a cluster's conditions to the one state that the status page shows for it. If several states
+    /// apply, the first test below wins.</summary>
     public static ClusterState Of(V1KvCluster cluster)
     {
         if (cluster.Status?.Conditions is not { Count: > 0 })
@@ -44,11 +46,15 @@ public static class ClusterStates
             return ClusterState.Paused;
         if (HasCondition(cluster, ConditionTypes.Hibernated, "True"))
             return ClusterState.Hibernated;
+
+        // A standby only replays another cluster's backups. It counts as degraded if it does not keep up, or could not
+        // take over from that cluster.
         if (cluster.Status.Phase == ClusterPhases.Standby)
             return StandbyProblemOf(cluster) is null ? ClusterState.Standby : ClusterState.Degraded;
         return HasCondition(cluster, ConditionTypes.Ready, "True") ? ClusterState.Healthy : ClusterState.Working;
     }
 
+    /// <summary>Returns the label that the status page shows for a cluster's state.</summary>
     public static string TextOf(ClusterState state) => state switch
     {
         ClusterState.Down => "No quorum",
@@ -80,8 +86,9 @@ public static class ClusterStates
     public static V1Condition? ConditionOf(V1KvCluster cluster, string type) =>
         cluster.Status?.Conditions?.FirstOrDefault(condition => condition.Type == type);
 
-    /// <summary>Returns the condition that says that a standby does not follow its source or cannot be promoted, or
-    /// null if neither is the case.</summary>
+    /// <summary>Returns the condition that says that a standby (a cluster that only replays the backups of a source
+    /// cluster) does not keep up with its source, or could not take over from it, or null if neither is the
+    /// case.</summary>
     private static V1Condition? StandbyProblemOf(V1KvCluster standby) => standby.Status.Conditions?
         .FirstOrDefault(
             condition => condition is { Type: ConditionTypes.Following or ConditionTypes.Promotable, Status: "False" });

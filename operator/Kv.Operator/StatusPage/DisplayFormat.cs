@@ -30,6 +30,7 @@ internal static class DisplayFormat
     public static Markup Code(string? text) =>
         string.IsNullOrEmpty(text) ? Nothing : Markup.Of($"<code>{text}</code>");
 
+    /// <summary>Formats a size for the status page in binary units, such as "1.5 GiB" or "512 MiB".</summary>
     public static string Bytes(long bytes)
     {
         double value = bytes;

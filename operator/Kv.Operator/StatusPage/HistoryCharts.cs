@@ -12,6 +12,7 @@ internal static class HistoryCharts
     private const int Height = 48;
     private const int Margin = 3;
 
+    /// <summary>Renders the status page's three charts for a cluster, or nothing if there are no samples.</summary>
     public static Markup Write(IReadOnlyList<ClusterSample> samples) => samples.Count == 0
         ? Markup.Empty
         : Markup.Of(
@@ -21,6 +22,10 @@ internal static class HistoryCharts
             {Chart("Write latency", samples, each => each.WriteSeconds, time => $"{Round(time * 1000)} ms")}</div>
             """);
 
+    /// <summary>Renders one small SVG line chart of the last hour for the status page, with the latest and the highest
+    /// value as text. The newest sample is at the right edge.</summary>
+    /// <param name="read">Returns the value to plot from a sample; null if the sample lacks it.</param>
+    /// <param name="show">Formats a value with its unit.</param>
     private static Markup Chart(
         string name, IReadOnlyList<ClusterSample> samples, Func<ClusterSample, double?> read, Func<double, string> show)
     {

@@ -46,6 +46,8 @@ public sealed class Markup
 
         public void AppendFormatted(long number) => _text.Append(CultureInfo.InvariantCulture, $"{number}");
 
+        /// <summary>Appends an interpolated text to the HTML, after shortening it, hiding the client names and keys in
+        /// it, and escaping it.</summary>
         public void AppendFormatted(string? text)
         {
             if (text is null)

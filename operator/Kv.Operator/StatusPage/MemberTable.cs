@@ -12,6 +12,7 @@ internal sealed class MemberTable(V1KvCluster cluster)
     public Markup Write(string id, string caption, IList<KvMemberStatus> members) =>
         Tables.Of(id, caption, Columns, members.Select(Row));
 
+    /// <summary>Renders the cells of one member's row in the status page's table of members.</summary>
     private Markup[] Row(KvMemberStatus member) =>
     [
         DisplayFormat.Text(member.Name),
@@ -23,6 +24,8 @@ internal sealed class MemberTable(V1KvCluster cluster)
         State(member),
     ];
 
+    /// <summary>Renders the size of a member's database for the status page and, if the storage quota is known, a meter
+    /// that changes colour at 80 and 90 percent of the quota.</summary>
     private Markup DatabaseSize(KvMemberStatus member)
     {
         if (member.DbSize is not { } size)
@@ -44,6 +47,8 @@ internal sealed class MemberTable(V1KvCluster cluster)
         ? (long)Math.Ceiling(quota)
         : cluster.Status?.DefaultQuota;
 
+    /// <summary>Renders the status page's cell about a member's state: its phase, since when it has been unhealthy, its
+    /// restarts, the reason for a phase other than Ready, and its alarms.</summary>
     private static Markup State(KvMemberStatus member)
     {
         IEnumerable<Markup> alarms = (member.Alarms ?? []).Select(alarm =>

@@ -22,6 +22,7 @@ internal static class PageAssets
         $"default-src 'none'; style-src '{HashOf(StyleText)}'; script-src '{HashOf(ScriptText)}'; " +
         "connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
+    /// <summary>Reads the status page's style sheet or script from the assembly's embedded resources.</summary>
     private static string Read(string name)
     {
         Assembly assembly = typeof(PageAssets).Assembly;

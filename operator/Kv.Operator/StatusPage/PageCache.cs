@@ -18,7 +18,8 @@ internal sealed class PageCache(Func<PageData> read, TimeProvider time)
     private TaskCompletionSource _changed = NewChangeSignal();
     private RenderedPage? _last;
 
-    /// <summary>Signals that the data on the status page may have changed. Never blocks.</summary>
+    /// <summary>Signals that the data on the status page may have changed. This marks the cached HTML as out of date,
+    /// and wakes the streams that update browsers.</summary>
     public void OnChange()
     {
         TaskCompletionSource changed;

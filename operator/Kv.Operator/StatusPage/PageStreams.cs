@@ -30,6 +30,8 @@ internal sealed class PageStreams(PageCache feed, TimeProvider time, Cancellatio
     /// <summary>The number of open event streams, which update the status page in browsers.</summary>
     public int Count => Volatile.Read(ref _count);
 
+    /// <summary>Serves one browser's stream of updates to the status page, as server-sent events, until the browser
+    /// leaves or the operator stops. If too many streams are open, the answer is 503.</summary>
     public async Task ServeAsync(HttpContext context)
     {
         try
@@ -55,6 +57,8 @@ internal sealed class PageStreams(PageCache feed, TimeProvider time, Cancellatio
         }
     }
 
+    /// <summary>Sends the changed sections of the status page to one browser, at most once a second, until the token is
+    /// canceled. If nothing changes, a keep-alive comment is sent from time to time.</summary>
     private async Task StreamEventsAsync(HttpContext context, CancellationToken cancellationToken)
     {
         var sentHashes = new Dictionary<string, string>();
@@ -70,6 +74,8 @@ internal sealed class PageStreams(PageCache feed, TimeProvider time, Cancellatio
         }
     }
 
+    /// <summary>Sends one server-sent event to a browser. If the browser does not take it in time, the connection is
+    /// aborted, so that a stalled client cannot hold one of the limited streams.</summary>
     private async Task WriteAsync(HttpContext context, string message, CancellationToken cancellationToken)
     {
         using var limit = new CancellationTokenSource(WriteMax, time);

@@ -20,6 +20,8 @@ internal sealed class PageView
 
     public IReadOnlyList<Part> Parts { get; }
 
+    /// <summary>Renders the sections of the status page: a summary, and then one section for each cluster, the most
+    /// urgent first. Only a limited number of clusters is shown.</summary>
     public static PageView Of(PageData data)
     {
         ILookup<(string, string), V1KvSnapshot> snapshots =
@@ -78,6 +80,8 @@ internal sealed class PageView
     {
         private const int HashBytes = 9;
 
+        /// <summary>Wraps a section's HTML in an element that has the section's ID and a hash of its content, by which
+        /// the page's script finds and replaces changed sections.</summary>
         /// <param name="id">Identifies the section each time the status page is built.</param>
         /// <param name="news">A text that screen readers announce whenever the text changes. The text may be
         /// empty.</param>

@@ -13,6 +13,8 @@ internal sealed class RecentEvents
     private readonly Lock _lock = new();
     private readonly List<RecordedEvent> _newestFirst = [];
 
+    /// <summary>Remembers a published Kubernetes event for the status page. The oldest event of the same object, or the
+    /// oldest of all, is dropped if there are too many.</summary>
     public void Add(RecordedEvent added)
     {
         bool IsOfSameObject(RecordedEvent other) => other.Regarding.Uid == added.Regarding.Uid;

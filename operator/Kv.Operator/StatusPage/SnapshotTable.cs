@@ -16,6 +16,8 @@ internal sealed class SnapshotTable(string id, string cluster, IReadOnlyList<V1K
     private static readonly string[] Columns =
         ["Snapshot", "Phase", "When", "Revision", "Size", "Verified", "Location or message"];
 
+    /// <summary>Renders the status page's table of a cluster's snapshots, or nothing if there are none. It shows at
+    /// most five: first the unfinished ones, and then the newest.</summary>
     public Markup Write()
     {
         if (snapshots.Count == 0)
@@ -32,10 +34,14 @@ internal sealed class SnapshotTable(string id, string cluster, IReadOnlyList<V1K
         return Tables.Of($"{id}-snapshots", caption, Columns, shown.Select(Row));
     }
 
+    /// <summary>Renders the cells of one snapshot's row on the status page.</summary>
     private static Markup[] Row(V1KvSnapshot snapshot)
     {
         KvSnapshotStatus status = snapshot.Status ?? new KvSnapshotStatus();
         string phase = status.Phase ?? SnapshotReport.Pending;
+
+        // A snapshot is "unconfirmed" if its hash could not be compared with a member's hash. It is shown like a
+        // failure. YesOrNo puts a tick or a cross before the text.
         Markup shownPhase = phase switch
         {
             _ when SnapshotReport.IsUnconfirmed(snapshot) =>

@@ -20,6 +20,7 @@ internal static class StatusIcons
 
     private static Markup Ring { get; } = Path("M8 2.5a5.5 5.5 0 1 1-.1 0z");
 
+    /// <summary>Returns the SVG icon that the status page shows beside a cluster's state.</summary>
     public static Markup Of(ClusterState state) => state switch
     {
         ClusterState.Healthy => Good,

@@ -32,6 +32,8 @@ internal sealed class SummarySection(PageData data, int shown)
 
         """);
 
+    /// <summary>Renders the status page's line about this operator process: whether it has won the leader election,
+    /// which namespaces it watches, its default kv-node version, and any problem with its health.</summary>
     private Markup OperatorState()
     {
         string role = data.Leads ? "This operator is the leader" : "This operator is on standby";
@@ -47,6 +49,8 @@ internal sealed class SummarySection(PageData data, int shown)
             """);
     }
 
+    /// <summary>Renders the status page's totals: the number of clusters and of healthy members, and a badge with the
+    /// number of clusters in each state. Renders nothing if there are no clusters.</summary>
     private Markup Counts()
     {
         if (data.Clusters.Count == 0)
@@ -68,6 +72,8 @@ internal sealed class SummarySection(PageData data, int shown)
             """);
     }
 
+    /// <summary>Renders what the status page shows instead of an empty list of clusters: a note that the list is still
+    /// loading, or a command that creates a first cluster. Renders nothing if there are clusters.</summary>
     private Markup NoClustersNote()
     {
         if (data.Clusters.Count > 0)
@@ -87,6 +93,8 @@ internal sealed class SummarySection(PageData data, int shown)
             """);
     }
 
+    /// <summary>Renders a note that says how many clusters the status page leaves out because of its size limit, or
+    /// nothing if all are shown.</summary>
     private Markup OmittedClustersNote()
     {
         int omitted = data.Clusters.Count - shown;

@@ -3,6 +3,8 @@ namespace Kv.Operator.StatusPage;
 /// <summary>Renders an accessible table, with a caption and column and row headers.</summary>
 internal static class Tables
 {
+    /// <summary>Renders an HTML table for the status page, with a caption and with column and row headers for screen
+    /// readers.</summary>
     /// <param name="id">The HTML ID of the focusable element that wraps the table and scrolls on narrow screens. The
     /// page's script uses the ID to find that element again after an update.</param>
     /// <param name="caption">The table's caption.</param>
