@@ -14,4 +14,8 @@ public enum JobFailure
 
     /// <summary>The location holds a file that has no owner, so kv-node did not write it there.</summary>
     NoOwner,
+
+    /// <summary>The archive is readable, but the wanted moment is not in it and may be older. If the cluster has taken
+    /// over from another one, the moment may be in that cluster's archive; see <see cref="EarlierCluster"/>.</summary>
+    NotInArchive,
 }

@@ -32,6 +32,10 @@ public sealed record StandbyStatus
     /// <summary>The cause of a bad state, for people.</summary>
     public string? Problem { get; init; }
 
+    /// <summary>Null while the source goes on with the timeline that the standby follows, or is only silent. This is
+    /// not a <see cref="State"/> of its own, because earlier operators reject a state that they do not know.</summary>
+    public SourceFate? Fate { get; init; }
+
     public int? Timeline { get; init; }
 
     /// <summary>The source's ID, in hexadecimal.</summary>

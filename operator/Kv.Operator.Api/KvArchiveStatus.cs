@@ -32,6 +32,16 @@ public sealed class KvArchiveStatus : ApiModel
     [Description("The earlier timelines that can be restored, the oldest first.")]
     public IList<KvTimelineStatus>? EarlierTimelines { get; set; }
 
+    [Description(
+        "Set if this cluster began empty although the archive holds the writes of an earlier cluster with its name. " +
+        "This is the timeline with the newest of those writes.")]
+    public KvTimelineStatus? EarlierLife { get; set; }
+
+    [Description(
+        "The cluster that this one has replaced when it was promoted. Unset if there is none, or if an earlier " +
+        "release made the promotion.")]
+    public KvPredecessorStatus? TakenOverFrom { get; set; }
+
     [Description("Time when archiving went on after the last gap.")]
     public DateTime? GapEndedAt { get; set; }
 
@@ -82,6 +92,21 @@ public sealed class KvDryRunStatus : ApiModel
     public int? Timeline { get; set; }
 
     [Description("Revision at the moment.")]
+    public long? Revision { get; set; }
+}
+
+public sealed class KvPredecessorStatus : ApiModel
+{
+    [Description("ID of the replaced cluster, in hexadecimal.")]
+    public string? ClusterId { get; set; }
+
+    [Description("URL of that cluster's archive, which has the moments before the promotion.")]
+    public string? Archive { get; set; }
+
+    [Description("The timeline of that archive that this cluster continues.")]
+    public int? Timeline { get; set; }
+
+    [Description("The last revision of the replaced cluster that this cluster has taken over.")]
     public long? Revision { get; set; }
 }
 

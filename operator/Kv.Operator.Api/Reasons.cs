@@ -63,6 +63,9 @@ public static class Reasons
     public const string Behind = nameof(Behind);
     public const string CatchingUp = nameof(CatchingUp);
     public const string SourceSilent = nameof(SourceSilent);
+    public const string SourceRestored = nameof(SourceRestored);
+    public const string SourceRebuilt = nameof(SourceRebuilt);
+    public const string SourceReplaced = nameof(SourceReplaced);
     public const string OtherCluster = nameof(OtherCluster);
     public const string NoData = nameof(NoData);
     public const string MemberUntried = nameof(MemberUntried);

@@ -46,7 +46,8 @@ public sealed class StandbySpec : ApiModel
     [Length(1, 16)]
     [Description(
         "ID of the cluster that gives way to the standby. Its volumes are kept. That is this cluster itself, once it " +
-        "is replaced or hibernated, or a deleted cluster of this name.")]
+        "is replaced or hibernated, or a deleted cluster of this name. It can also be the source whose data the " +
+        "standby holds, so that the standby begins again on a new volume.")]
     public string? SetAside { get; set; }
 
     [RangeMinimum(0)]
