@@ -7,7 +7,7 @@ internal static class TaskPageTable
     private const string QuorumLoss = "docs/backup/quorum-loss.md";
     private const string Restore = "docs/backup/restore.md";
     private const string Disaster = "docs/backup/disaster.md";
-    private const string TwoSites = "docs/backup/two-sites/";
+    private const string TwoSites = "docs/backup/two-sites"; // both a page and a folder
     private const string Upgrade = "docs/operate/upgrade.md";
 
     /// <summary>The pages for emergencies and upgrades. Each of their commands runs against a cluster in the state
@@ -31,15 +31,13 @@ internal static class TaskPageTable
         (Disaster, Verification.Test(
             "Kv.Operator.Tests/RealNodes/DisasterTests.cs",
             "The_page_leads_from_nothing_to_every_key_of_the_last_backup")),
-        ($"{TwoSites}git.md", Walk(
+        ($"{TwoSites}/git.md", Walk(
             "TwoSitePageTests", "The_printed_manifests_create_a_standby_switch_over_and_lead_back")),
-        ($"{TwoSites}drill.md", DrillAndNoMark),
-        ($"{TwoSites}source-lost.md#If that fails", DrillAndNoMark),
-        ($"{TwoSites}way-back.md#If that fails", DrillAndNoMark),
-        ($"{TwoSites}create.md", ThereAndBack),
-        ($"{TwoSites}switch-over.md", ThereAndBack),
-        ($"{TwoSites}way-back.md", ThereAndBack),
-        ($"{TwoSites}source-lost.md", ThereAndBack),
+        ($"{TwoSites}.md#Practice a promotion", DrillAndNoMark),
+        ($"{TwoSites}.md#If the old source does not become a standby", DrillAndNoMark),
+        ($"{TwoSites}.md", ThereAndBack),
+        ($"{TwoSites}/source-lost.md#If that fails", DrillAndNoMark),
+        ($"{TwoSites}/source-lost.md", ThereAndBack),
         ("./install.sh", ReleaseFolder), // with --insecure, also over an installed operator
         (Upgrade, Verification.Test(
             "Kv.Operator.Tests/EarlierReleases/ProductionUpgradeTests.cs",

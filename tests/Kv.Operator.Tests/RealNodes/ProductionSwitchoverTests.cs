@@ -30,6 +30,10 @@ public sealed class ProductionSwitchoverTests(ITestOutputHelper output) : RealNo
     private const string Password = "not-a-secret";
     private const string Stop = "19";
     private const string Continue = "18";
+    private const string CreateSection = "docs/backup/two-sites.md#Create a standby";
+    private const string SwitchoverSection = "docs/backup/two-sites.md#Switch over";
+    private const string OldSourceSection = "docs/backup/two-sites.md#Make the old source a standby";
+    private const string SourceLostSection = "docs/backup/two-sites/source-lost.md#Steps";
 
     private const string ListObjects =
         "api /api/v1/namespaces/default/configmaps | jq -c '[.items[].metadata | .uid, .resourceVersion]'";
@@ -76,7 +80,7 @@ public sealed class ProductionSwitchoverTests(ITestOutputHelper output) : RealNo
         var route = new SiteRoute(east);
         await using var client = new LoyalClient(route, []) { Writers = 1, Pace = TimeSpan.FromMilliseconds(200) };
         await client.StartAsync();
-        await FollowAsync("create", "standby");
+        await FollowAsync(CreateSection, "standby");
         await TryLateSecretAsync(west);
 
         await using (ServerProcess api = await StartApiServerAsync())
@@ -84,27 +88,27 @@ public sealed class ProductionSwitchoverTests(ITestOutputHelper output) : RealNo
             string objects;
             await using (Route(east))
                 objects = await RunAsync("create first", "create second", ListObjects);
-            await SwitchOverAsync("switch-over", route, west);
+            await SwitchOverAsync(SwitchoverSection, route, west);
             await using (Route(west))
                 Assert.Equal(objects, await RunAsync(ListObjects, "create third"));
         }
 
         await MustHaveLostNothingAsync(client);
         string? uid = (await east.GetAsync()).Uid();
-        await FollowAsync("way-back", "standby");
+        await FollowAsync(OldSourceSection, "standby");
         Assert.Equal((uid, 3), ((await east.GetAsync()).Uid(), (await east.GetAsync()).Status.OldVolumes?.Count));
-        await SwitchOverAsync("way-back", route, east);
+        await SwitchOverAsync(OldSourceSection, route, east);
         await MustHaveLostNothingAsync(client);
-        await FollowAsync("way-back", "standby", isReversed: true);
+        await FollowAsync(OldSourceSection, "standby", isReversed: true);
         await MustHaveLostNothingAsync(client);
     }
 
-    private async Task SwitchOverAsync(string page, SiteRoute route, ScenarioCluster to)
+    private async Task SwitchOverAsync(string section, SiteRoute route, ScenarioCluster to)
     {
         ScenarioCluster from = route.Target;
         using var stop = new CancellationTokenSource(Patience);
         Task<TimeSpan> writing = WriteAsync(from, to, stop.Token);
-        Task<string> command = FollowAsync(page, "switchover");
+        Task<string> command = FollowAsync(section, "switchover");
         await await Task.WhenAny(command, writing);
         Note($"From {from.Name} to {to.Name}, writes paused for", await writing);
 
@@ -126,7 +130,7 @@ public sealed class ProductionSwitchoverTests(ITestOutputHelper output) : RealNo
         try
         {
             await east.AskAsync(calls => new KV.KVClient(calls).PutAsync(lost), Minute);
-            await FollowAsync("source-lost", "promote");
+            await FollowAsync(SourceLostSection, "promote");
             await west.UntilAsync("mark the source", now => ScenarioCluster.IsTrue(now, "SourceNotified"), Patience);
         }
         finally
@@ -140,16 +144,17 @@ public sealed class ProductionSwitchoverTests(ITestOutputHelper output) : RealNo
         Assert.Null((await SwitchoverScenarios.UntilStoppedAsync(east, Patience)).Spec.Hibernated);
 
         await west.UntilAsync("be archived", now => ScenarioCluster.IsTrue(now, "ArchiveReady"), Patience);
-        Assert.Matches("plane .* create .* /lost ", await FollowAsync("source-lost", "lost-writes"));
-        await FollowAsync("way-back", "standby");
+        Assert.Matches("plane .* create .* /lost ", await FollowAsync(SourceLostSection, "lost-writes"));
+        await FollowAsync(OldSourceSection, "standby");
     }
 
-    /// <summary>Runs the first command of a page that has this verb.</summary>
+    /// <summary>Runs the first command of a page's section that has this verb.</summary>
+    /// <param name="section">The page and the heading, as PAGE#HEADING.</param>
     /// <param name="isReversed">Whether the sites have the other's part.</param>
-    private async Task<string> FollowAsync(string page, string verb, bool isReversed = false)
+    private async Task<string> FollowAsync(string section, string verb, bool isReversed = false)
     {
-        string command = DocCommand.All.First(each => each.Document == $"docs/backup/two-sites/{page}.md" &&
-            each.Text.StartsWith($"kubectl kv {verb} ", Ordinal)).Text;
+        string command = DocCommand.All.Where(each => each.Text.StartsWith($"kubectl kv {verb} ", Ordinal))
+            .First(each => $"{each.Document}#{each.Section}" == section).Text;
         IEnumerable<string> words = command.Replace("demo --context ", "", Ordinal)
             .Replace("--to-context", "--to-cluster", Ordinal).Split(' ').Select(word => (word, isReversed) switch
             {

@@ -18,6 +18,9 @@ public sealed class TwoSitePageTests : IAsyncLifetime
 {
     private const int Continue = 18;
     private const int Stop = 19;
+    private const string TasksPage = "docs/backup/two-sites.md";
+    private const string SourceLostPage = "docs/backup/two-sites/source-lost.md";
+    private const string GitPage = "docs/backup/two-sites/git.md";
 
     private readonly ScenarioFixture _east = new() { Space = "prod" };
     private readonly ScenarioFixture _west = new() { Space = "prod" };
@@ -29,23 +32,19 @@ public sealed class TwoSitePageTests : IAsyncLifetime
     {
         await using ScenarioCluster east = await CreateSourceAsync(replicas: 3);
         await using var west = new ScenarioCluster(_west, "demo");
-        PageWalk create = Open("create", "Steps");
-        await create.RunAsync("kv standby");
-        await create.RunAsync("kv status");
-        create.MustBeComplete();
+        PageWalk tasks = Open(TasksPage, "Create a standby");
+        await tasks.RunAsync("kv standby");
+        await tasks.RunAsync("kv status");
 
         await SealAsync(east);
-        PageWalk switchOver = Open("switch-over", "The way back");
-        await switchOver.RunAsync("--call-off");
+        await tasks.Open("Call a switchover off").RunAsync("--call-off");
         await PutAsync("east", "/called-off");
-        await switchOver.Open("Steps").RunAsync("kv switchover");
-        switchOver.MustBeComplete();
+        await tasks.Open("Switch over").RunAsync("kv switchover");
         await PutAsync("west", "/switched");
 
-        PageWalk wayBack = Open("way-back", "Steps");
-        await wayBack.RunAsync("kv standby");
-        await wayBack.RunAsync("kv switchover");
-        wayBack.MustBeComplete();
+        await tasks.Open("Make the old source a standby").RunAsync("kv standby");
+        await tasks.RunAsync("kv switchover");
+        tasks.MustBeComplete();
         Assert.Equal("/called-off /first /switched", await ListKeysAsync("east"));
 
         await _shell.RunAsync("kubectl kv standby demo --context east --to-context west");
@@ -56,26 +55,26 @@ public sealed class TwoSitePageTests : IAsyncLifetime
     public async Task A_drill_leaves_the_source_alone_and_a_source_that_sees_no_mark_is_hibernated()
     {
         await using ScenarioCluster east = await CreateSourceAsync(replicas: 1);
-        await Open("create", "Steps").RunAsync("kv standby");
+        await Open(TasksPage, "Create a standby").RunAsync("kv standby");
 
         _shell.Answer = "drill";
-        PageWalk drill = Open("drill", "Steps");
-        await drill.RunAsync("kv standby");
-        Assert.Contains("\ndrill is ready.\n", await drill.RunAsync("kv promote"), Ordinal);
-        Assert.Equal("/first", (await drill.RunAsync("kv ctl")).Trim());
-        drill.MustBeComplete();
+        PageWalk tasks = Open(TasksPage, "Practice a promotion");
+        await tasks.RunAsync("kv standby");
+        Assert.Contains("\ndrill is ready.\n", await tasks.RunAsync("kv promote"), Ordinal);
+        Assert.Equal("/first", (await tasks.RunAsync("kv ctl")).Trim());
         Assert.DoesNotContain(
             "SourceNotified", await _shell.RunAsync("kubectl --context west get kvc drill -o yaml"), Ordinal);
         _shell.Answer = "demo";
 
         await SignalArchiverAsync(Stop);
         await PutAsync("east", "/after-drill");
-        await Open("source-lost", "Steps").RunAsync("kv promote");
+        await Open(SourceLostPage, "Steps").RunAsync("kv promote");
         Assert.Contains(
             "Stop it with kubectl kv hibernate demo", // the reason depends on whether the mark is written yet
             await _shell.RunAsync("kubectl kv standby demo --context west --to-context east", code: 1),
             Ordinal);
-        foreach (PageWalk page in new[] { Open("source-lost", "If that fails"), Open("way-back", "If that fails") })
+        tasks.Open("If the old source does not become a standby");
+        foreach (PageWalk page in new[] { Open(SourceLostPage, "If that fails"), tasks })
         {
             await page.RunAsync("kv hibernate");
             page.MustBeComplete();
@@ -91,7 +90,7 @@ public sealed class TwoSitePageTests : IAsyncLifetime
         await using ScenarioCluster east = await CreateSourceAsync(replicas: 1);
         await using var west = new ScenarioCluster(_west, "demo");
 
-        PageWalk page = Open("git", "Create a standby");
+        PageWalk page = Open(GitPage, "Create a standby");
         string manifests = await page.RunAsync("--print");
         await page.RunAsync("--secrets-only");
         await ApplyAsync("west", manifests, "--dry-run=server");
@@ -139,12 +138,12 @@ public sealed class TwoSitePageTests : IAsyncLifetime
     }
 
     private PageWalk Open(string page, string section) =>
-        new PageWalk($"docs/backup/two-sites/{page}.md", _shell) { Space = "prod" }.Open(section);
+        new PageWalk(page, _shell) { Space = "prod" }.Open(section);
 
     /// <summary>The source's archiver is frozen, so the source neither stores its writes nor sees the mark.</summary>
     private async Task LoseSourceAsync(ScenarioCluster east, ScenarioCluster west)
     {
-        PageWalk page = Open("source-lost", "Steps");
+        PageWalk page = Open(SourceLostPage, "Steps");
         await SignalArchiverAsync(Stop);
         await PutAsync("east", "/lost");
         await page.RunAsync("kv promote");
