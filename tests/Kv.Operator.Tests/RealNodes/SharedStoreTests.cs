@@ -6,11 +6,13 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
-/// <summary>A real kube-apiserver and a real Patroni share a cluster, as docs/applications describes. Their pods get
-/// the programs from this machine, and the address and credentials only from their Secrets.</summary>
+/// <summary>A real kube-apiserver and a real Patroni share a cluster, as docs/applications.md describes. Their pods
+/// get the programs from this machine, and the address and credentials only from their Secrets.</summary>
 [OutsideGate("UserScenarios checks the logins that these programs use.")]
 public sealed class SharedStoreTests : RealNodeTest
 {
+    private const string Page = "docs/applications.md";
+
     private const string Patroni = """
         cat > /tmp/patroni.yaml <<EOF
         scope: db
@@ -40,13 +42,13 @@ public sealed class SharedStoreTests : RealNodeTest
     [RealFact]
     public async Task An_API_server_and_Patroni_work_through_a_renewal_and_a_rolling_restart()
     {
-        await ApplyAsync(DocPage.Blocks("docs/applications/kubernetes.md", "yaml")[0]);
-        await ApplyAsync(DocPage.Blocks("docs/applications/password.md", "yaml")[1]);
+        await ApplyAsync(ManifestOf("planes"));
+        await ApplyAsync(ManifestOf("patroni"));
         await using var cluster = new ScenarioCluster(Site, "planes");
         await cluster.UntilAsync("be ready", ScenarioCluster.IsReady);
         await UserClient.UntilAsync(Site, "plane-a");
         await UserClient.UntilAsync(Site, "patroni");
-        string flags = DocPage.Blocks("docs/applications/kubernetes.md", "text")[0].Replace('\n', ' ');
+        string flags = DocPage.Blocks(Page, "text")[0].Replace('\n', ' ');
         await StartAsync("plane-a", $"{ApiServer} {flags}", ["get-kubernetes.sh"], ("ENDPOINTS", "endpoints"));
         await StartAsync(
             "patroni",
@@ -81,6 +83,10 @@ public sealed class SharedStoreTests : RealNodeTest
         await BothMustWriteAsync("after");
         Assert.DoesNotContain("demot", await KubectlAsync("logs", "patroni"), StringComparison.OrdinalIgnoreCase);
     }
+
+    /// <summary>Returns the page's manifest that defines the object with this name.</summary>
+    private static string ManifestOf(string name) => DocPage.Blocks(Page, "yaml")
+        .Single(block => block.Contains($"metadata: {{ name: {name} }}", StringComparison.Ordinal));
 
     private async Task BothMustWriteAsync(string word)
     {

@@ -12,7 +12,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Scenarios;
 
-/// <summary>Applies the manifests in docs/applications with one member each, and connects as each adopter
+/// <summary>Applies the manifests in docs/applications.md with one member each, and connects as each adopter
 /// does.</summary>
 [OutsideGate("ExampleTests validates these manifests, and UserScenarios tests users and their Secrets.")]
 public sealed class AdopterTests(ScenarioFixture site) : IClassFixture<ScenarioFixture>
@@ -20,7 +20,7 @@ public sealed class AdopterTests(ScenarioFixture site) : IClassFixture<ScenarioF
     [Fact]
     public async Task Kamaji_can_add_a_tenant_and_sign_its_certificate()
     {
-        await using ScenarioCluster cluster = await ApplyAsync("kamaji", "tenants");
+        await using ScenarioCluster cluster = await ApplyAsync("tenants");
         cluster.Trust = await EtcdTrust.ReadAsync(site, "tenants-user-root-tls");
         var auth = new Auth.AuthClient((await UserClient.OfAsync(cluster, "tenants-user-root-tls")).Invoker);
         var keys = new Permission
@@ -47,7 +47,7 @@ public sealed class AdopterTests(ScenarioFixture site) : IClassFixture<ScenarioF
     [Fact]
     public async Task HyperShift_finds_its_key_names_and_they_follow_a_rotation_of_the_CA()
     {
-        await using ScenarioCluster cluster = await ApplyAsync("hypershift", "hosted");
+        await using ScenarioCluster cluster = await ApplyAsync("hosted");
         await UserClient.UntilAsync(site, "hosted-client");
         cluster.Trust = await EtcdTrust.ReadAsync(site, "hosted-user-tls");
         Task<UserClient> ConnectAsync() => UserClient.OfAsync(
@@ -69,7 +69,7 @@ public sealed class AdopterTests(ScenarioFixture site) : IClassFixture<ScenarioF
     [Fact]
     public async Task APISIX_finds_its_password()
     {
-        await using ScenarioCluster cluster = await ApplyAsync("password", "gateway");
+        await using ScenarioCluster cluster = await ApplyAsync("gateway");
         await UserClient.UntilAsync(site, "apisix");
         UserClient apisix = await UserClient.OfAsync(cluster, "apisix-etcd", "password=etcd-root-password");
 
@@ -80,15 +80,17 @@ public sealed class AdopterTests(ScenarioFixture site) : IClassFixture<ScenarioF
     [Fact]
     public async Task Milvus_needs_no_login_and_the_cluster_does_not_count_as_open()
     {
-        await using ScenarioCluster cluster = await ApplyAsync("no-password", "milvus-store");
+        await using ScenarioCluster cluster = await ApplyAsync("milvus-store");
 
         Assert.True(await (await UserClient.OfAsync(cluster, "none")).CanWriteAsync("by-dev/meta"));
         Assert.False(ScenarioCluster.IsTrue(await cluster.GetAsync(), "Open"));
     }
 
-    private async Task<ScenarioCluster> ApplyAsync(string page, string name)
+    /// <summary>Applies the manifest that defines the cluster with this name.</summary>
+    private async Task<ScenarioCluster> ApplyAsync(string name)
     {
-        string manifest = DocPage.Blocks($"docs/applications/{page}.md", "yaml")[0]
+        string manifest = DocPage.Blocks("docs/applications.md", "yaml")
+            .Single(block => block.Contains($"metadata: {{ name: {name} }}", StringComparison.Ordinal))
             .Replace($"name: {name} }}\nspec:", $"name: {name} }}\nspec:\n  replicas: 1", StringComparison.Ordinal);
         await site.Kubectl.RunWithAsync(manifest, "apply", "-n", site.Space, "-f", "-");
         var cluster = new ScenarioCluster(site, name);
