@@ -140,7 +140,7 @@ internal sealed record ConditionAdvice(string Type, string Status, bool IsSeriou
             ConditionTypes.LeaderPreferred, "False", IsSerious: false,
             $"If this lasts, check {Code("spec.preferredLeaderZones")} and the members there.")
         {
-            Reading = $"{Link("Prefer a leader", "operate/preferred-leader.md")}",
+            Reading = $"{Link("Prefer a leader", "operate/scale-and-place.md#a-preferred-leader")}",
         },
         new(
             ConditionTypes.FaultTolerant, "False", IsSerious: false,

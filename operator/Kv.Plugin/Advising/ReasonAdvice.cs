@@ -57,8 +57,8 @@ internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceTex
             Reasons.PodNotStarting,
             $"The kubelet cannot start kv-node.",
             $"{Link("Fix the cause", RunbookPage("KvClusterMemberDown"))} that the message quotes. If it began with " +
-            $"a change of the spec, {Link("correct or revert that", "operate/bad-rollout.md")}. Otherwise, if the " +
-            $"pod itself must change, delete it. The member keeps its volume."),
+            $"a change of the spec, {Link("correct or revert that", "operate/changes.md#a-rollout-has-failed")}. " +
+            $"Otherwise, if the pod itself must change, delete it. The member keeps its volume."),
         new(
             Reasons.PodUnschedulable,
             $"No Kubernetes node fits the pod.",
@@ -73,7 +73,8 @@ internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceTex
             $"{Link("pull secret", "start/install.md#registries")} exists in this namespace."),
         new(
             Reasons.PodCrashing,
-            $"kv-node keeps exiting, for example on {Link("new settings", "operate/bad-rollout.md")} or " +
+            $"kv-node keeps exiting, for example on " +
+            $"{Link("new settings", "operate/changes.md#a-rollout-has-failed")} or " +
             $"{Link("damaged data", "operate/damage.md")}.",
             $"Read the error in the message, or use {Code("kubectl logs --previous")}."),
         new(
@@ -158,7 +159,7 @@ internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceTex
             Reasons.RolloutStalled,
             $"New settings have failed, or the data does not fit them. The members " +
             $"{Link("keep those with which they last served", "reference/rollouts.md#if-the-new-settings-fail")}.",
-            $"{Link("Correct or revert the change", "operate/bad-rollout.md")}."),
+            $"{Link("Correct or revert the change", "operate/changes.md#a-rollout-has-failed")}."),
         new(
             Reasons.UnsupportedVersion,
             $"The requested version is not a {Link("supported step", "operate/upgrade.md#supported-versions")}.",

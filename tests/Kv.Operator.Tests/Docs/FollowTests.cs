@@ -23,7 +23,8 @@ public sealed class FollowTests : IAsyncLifetime
     private const string Readme = "README.md";
     private const string InstallPage = "docs/start/install.md";
     private const string FirstClusterPage = "docs/start/first-cluster.md";
-    private const string UninstallPage = "docs/operate/uninstall.md";
+    private const string DeletionPage = "docs/operate/pause-and-delete.md";
+    private const string UninstallSection = "Uninstall";
     private const string TlsPage = "docs/security.md";
     private const string UsersPage = "docs/security/users.md";
     private const string WithoutHelm = "kubectl apply --server-side -f charts/install.yaml";
@@ -78,7 +79,7 @@ public sealed class FollowTests : IAsyncLifetime
     private static readonly string[] TaskPages =
     [
         "docs/start/connect.md", "docs/backup/snapshots.md", "docs/troubleshooting.md",
-        "docs/operate/scale-and-place.md", "docs/operate/pause-and-delete.md",
+        "docs/operate/scale-and-place.md",
     ];
 
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(170);
@@ -93,7 +94,7 @@ public sealed class FollowTests : IAsyncLifetime
     {
         string[] pages =
         [
-            Readme, OperatorReadme, ClusterReadme, InstallPage, FirstClusterPage, UninstallPage, TlsPage, UsersPage,
+            Readme, OperatorReadme, ClusterReadme, InstallPage, FirstClusterPage, DeletionPage, TlsPage, UsersPage,
             QuickStartTests.SandboxPage, QuickStartTests.StandalonePage, .. TaskPages,
         ];
         DocCommand[] followed = [.. pages.SelectMany(Of), .. Runbooks()];
@@ -126,11 +127,12 @@ public sealed class FollowTests : IAsyncLifetime
         await FollowAsync([.. Runbooks()]);
         foreach (string page in TaskPages)
             await FollowAsync([.. Of(page)]);
+        await FollowAsync([.. Of(DeletionPage).TakeWhile(command => command.Section != UninstallSection)]);
         await FollowAsync(
             new DocCommand("", "kubectl wait --for=create pod/demo-4 --timeout=2m"),
             new DocCommand("", "kubectl wait --for=condition=Ready kvc/demo --timeout=2m"));
 
-        await FollowAsync([.. Of(UninstallPage)]);
+        await FollowAsync([.. Of(DeletionPage).SkipWhile(command => command.Section != UninstallSection)]);
 
         await FollowAsync(new DocCommand("", "kubectl wait --for=delete pods --all --timeout=1m"));
         Assert.Empty((await _sandbox.Client.GetAsync(ObjectPath.Core("pods", "default"))).Items("items"));
