@@ -178,7 +178,8 @@ internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceTex
             $"set {Code("spec.upgrade.snapshotBefore: false")}."),
         new(
             Reasons.TlsChangeRefused,
-            $"A {Link("change of TLS", "security/tls-changes.md")} cannot go on. The cluster keeps serving.",
+            $"A {Link("change of TLS", "security.md#change-tls-on-a-running-cluster")} cannot go on. " +
+            $"The cluster keeps serving.",
             $"Remove the cause that the message names, or revert {Code("spec.tls")}."),
         new(
             Reasons.HibernationBlocked,
