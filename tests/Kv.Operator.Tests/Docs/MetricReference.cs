@@ -10,27 +10,30 @@ internal static partial class MetricReference
         $"""
         # Metrics
 
-        `tests/tools/regenerate.sh` generates this page from the source. [Monitoring](../operate/monitoring.md) says how
-        to collect the metrics.
+        This page lists the Prometheus metrics of the members, the archiver and the operator.
+        [Monitoring](../operate/monitoring.md) says how to collect them. The script `tests/tools/regenerate.sh`
+        generates the page from the source.
 
         ## Members
 
-        Members serve `/metrics` on port 2381. They have
-        [etcd's metrics](../../tests/Kv.Node.Tests/Metrics/etcd-metrics.txt), and these:
+        Each member of a cluster serves `/metrics` on port 2381. A member exports
+        [etcd's metrics](../../tests/Kv.Node.Tests/Metrics/etcd-metrics.txt), and the following ones in addition:
 
         {TableOf("node/Kv.Server")}
 
         ## Archiver
 
-        The archiver and a standby serve `/metrics` at the address in `--listen`.
+        The archiver continuously copies a cluster's writes to a [backup archive](../backup/archive.md), and a
+        [standby](../backup/two-sites.md) replays that archive at another site. Both serve `/metrics` at the address in
+        their flag `--listen`.
 
         {TableOf("node/Kv.Backup", "node/Kv.Tools")}
 
         ## Operator
 
-        The operator serves `/metrics` on port 8080. Each `kvcluster_*` series has the labels `namespace` and
-        `kvcluster`. As Go operators do, it also exports `controller_runtime_*`, `workqueue_*`, `rest_client_*` and
-        `leader_election_*`.
+        The operator serves `/metrics` on port 8080. Each `kvcluster_*` series describes one cluster, which its labels
+        `namespace` and `kvcluster` identify. Besides the metrics in the table, the operator exports those that
+        operators written in Go have: `controller_runtime_*`, `workqueue_*`, `rest_client_*` and `leader_election_*`.
 
         {TableOf("operator/Kv.Operator", "operator/Kv.Kubernetes")}
 
