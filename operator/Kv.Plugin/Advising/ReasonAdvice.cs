@@ -188,7 +188,7 @@ internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceTex
             $"{Link($"remove {Code("spec.hibernated")}", "operate/pause-and-delete.md#hibernate")}."),
         new(
             Reasons.Sealed,
-            $"A {Link("switchover", "backup/two-sites/switch-over.md")} has stopped all changes, or the promoted " +
+            $"A {Link("switchover", "backup/two-sites.md#switch-over")} has stopped all changes, or the promoted " +
             $"cluster waits for its second member.",
             $"At the source, run the plugin's switchover again, to finish it or to call it off. At the new site, " +
             $"give the second member's pod a node."),
@@ -197,7 +197,7 @@ internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceTex
             $"A standby has taken over. Writes to this cluster never reach it, so it " +
             $"{Link("stops by itself", "reference/two-sites.md#the-mark")} if the mark allows that.",
             $"Keep clients away, and hibernate it unless it has stopped. Then " +
-            $"{Link("make this site a standby", "backup/two-sites/way-back.md")}."),
+            $"{Link("make this site a standby", "backup/two-sites.md#make-the-old-source-a-standby")}."),
         new(
             Reasons.MembersChanged,
             $"Something other than the operator added or removed members during a rollout.",

@@ -12,9 +12,6 @@ internal static class CommandTable
         "Kv.Operator.Tests/RealNodes/PluginBackupTests.cs",
         "Backups_are_taken_and_restored_and_the_report_of_a_viewer_has_no_data");
 
-    private static readonly Verification LostLog = Verification.Test(
-        "Kv.Interop.Tests/Clusters/LostLogTests.cs", "Etcd_refuses_a_log_that_was_declared_lost_until_it_is_accepted");
-
     private static readonly Verification OnLaptop = Verification.Test(
         "Kv.Operator.Tests/Delivery/LaptopTests.cs",
         "Docker_alone_leads_to_a_production_cluster_with_a_verified_backup");
@@ -126,11 +123,7 @@ internal static class CommandTable
         ("kv-node snapshot restore", Verification.Test(
             "Kv.Interop.Tests/Snapshots/EmptySnapshotTests.cs",
             "A_snapshot_without_keys_is_restored_with_a_raised_revision")),
-        ("kv-node data install", Verification.Test(
-            "Kv.Interop.Tests/Clusters/StartupRepairTests.cs",
-            "A_peers_newer_snapshot_can_be_installed_and_a_restore_keeps_its_checksum")),
-        ("kv-node data rejoin", LostLog),
-        ("kv-node data accept", LostLog),
+        ("kv-node data accept", TaskPageTable.LostLog),
         ("kv-node", Verification.Test(
             "Kv.Interop.Tests/Ctl/CtlCommandTests.cs",
             "The_binary_works_in_shell_scripts")),

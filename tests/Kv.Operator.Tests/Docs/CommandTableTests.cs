@@ -38,8 +38,10 @@ public sealed partial class CommandTableTests
                 TaskPageTable.Pages.Any(start => name.StartsWith(start, StringComparison.Ordinal))),
         ];
         Verification[] runs = [.. TaskPageTable.Lines.Select(line => line.Verification)];
-        IEnumerable<DocCommand> samples = pages.SelectMany(
-            page => PageSample.On(page).Select(each => new DocCommand(page, each.Text, each.Offset)));
+        Verification[] onHosts = [.. TaskPageTable.DamageOnHosts.Select(line => line.Verification)];
+        IEnumerable<DocCommand> samples = pages
+            .SelectMany(page => PageSample.On(page).Select(each => new DocCommand(page, each.Text, each.Offset)))
+            .Where(sample => !onHosts.Contains(CommandTable.VerificationOf(sample)!));
 
         Assert.All(
             DocCommand.All.Where(command => pages.Contains(command.Document)),

@@ -17,6 +17,7 @@ internal static class TaskPageTable
     /// <summary>A test that uses a <c>PageWalk</c> fails if it leaves out a command or a sample of its lines.</summary>
     public static (string Begins, Verification Verification)[] Lines =>
     [
+        .. DamageOnHosts,
         ($"{Damage}#No member has a sound database", DamagedWithBackup),
         ($"{Damage}#With a backup", DamagedWithBackup),
         ($"{Damage}#Without a backup", Walk("DamagePageTests", "A_damaged_sole_member_without_a_backup_is_accepted")),
@@ -43,6 +44,22 @@ internal static class TaskPageTable
             "Kv.Operator.Tests/EarlierReleases/ProductionUpgradeTests.cs",
             "An_upgrade_and_its_rollback_lose_no_write_and_no_backup")),
     ];
+
+    /// <summary>The sections for hosts without Kubernetes. The node's tests run their commands, but do not compare
+    /// their samples.</summary>
+    public static (string Begins, Verification Verification)[] DamageOnHosts =>
+    [
+        ($"{Damage}#Rejoin", LostLog),
+        ($"{Damage}#Install a database", Verification.Test(
+            "Kv.Interop.Tests/Clusters/StartupRepairTests.cs",
+            "A_peers_newer_snapshot_can_be_installed_and_a_restore_keeps_its_checksum")),
+        ($"{Damage}#Accept the damage", LostLog),
+        ($"{Damage}#Choose a history", LostLog),
+        ($"{Damage}#Restore a damaged snapshot", LostLog),
+    ];
+
+    public static Verification LostLog => Verification.Test(
+        "Kv.Interop.Tests/Clusters/LostLogTests.cs", "Etcd_refuses_a_log_that_was_declared_lost_until_it_is_accepted");
 
     private static Verification DamagedWithBackup =>
         Walk("DamagePageTests", "A_damaged_sole_member_is_restored_from_its_archive");
