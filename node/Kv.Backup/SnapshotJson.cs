@@ -1,6 +1,7 @@
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Kv.Primitives;
 
 namespace Kv.Backup;
 
@@ -39,6 +40,7 @@ public sealed record SnapshotError(string Error, string Reason, string? Owner = 
         MissingSnapshotException => new(text, nameof(JobFailure.FileMissing)),
         ForeignSnapshotException { Owner: { } owner } => new(text, nameof(JobFailure.OtherOwner), owner),
         ForeignSnapshotException => new(text, nameof(JobFailure.NoOwner)),
+        CommandFailedException { Reason: { } reason } => new(text, reason),
         _ => new(text, nameof(JobFailure.Other)),
     };
 }

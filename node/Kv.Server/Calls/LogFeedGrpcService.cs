@@ -50,6 +50,7 @@ internal sealed class LogFeedGrpcService(
             MemberIds = { member.Store.Members.Members.Select(each => each.Id) },
             Marks = { request.WantsMarks ? _marks.All() : [] },
             UnixMilliseconds = time.GetUtcNow().ToUnixTimeMilliseconds(),
+            Origin = member.Origin,
         };
     }
 

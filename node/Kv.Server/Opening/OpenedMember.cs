@@ -1,3 +1,4 @@
+using Kv.Backup;
 using Kv.Files;
 using Kv.Files.Log;
 using Kv.Files.Pages;
@@ -48,6 +49,10 @@ internal sealed class OpenedMember : IDisposable
     public LogHolds Holds { get; }
 
     public MemberMarks Marks { get; }
+
+    /// <summary>What the data directory records about the restore or promotion that has created the cluster; see
+    /// <see cref="RestoreOrigin.FindLink"/>. The file is read only when an archiver first asks.</summary>
+    public string Origin => field ??= RestoreOrigin.FindLink(_disk, Files.Root, ClusterId);
 
     public ulong MemberId => Log.Contents.Metadata.NodeId;
 

@@ -147,7 +147,7 @@ public sealed class ArchiveCommands
             long skipped = Math.Max(0, archive.HighestRevisionNear(point) - point.Revision);
             return new ReplayedFile(skipped, replay.SourceSize)
             {
-                Origin = new($"{folder.Url}, timeline {point.Timeline}, entry {point.Index}", Result: result),
+                Origin = archive.OriginOf(point, result),
             };
         }));
         return result;

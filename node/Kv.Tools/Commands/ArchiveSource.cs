@@ -50,11 +50,23 @@ internal sealed class ArchiveSource(IDisk disk, IBackupFormats? formats)
     public TimeSpan ReadWait(ParseResult parsed) => TimeText.ParseSpan(parsed.GetRequiredValue(_wait))
         ?? throw new CommandFailedException("--wait must be a duration, such as 2m");
 
+    /// <summary>Returns the replaced cluster whose archive the command reads on behalf of a promoted cluster; null if
+    /// the command reads a cluster's own archive.</summary>
+    public static EarlierCluster? ReadEarlier()
+    {
+        if (Environment.GetEnvironmentVariable(EarlierCluster.Variable) is not { Length: > 0 } text)
+            return null;
+        return EarlierCluster.Parse(text) ?? throw new CommandFailedException(
+            $"{EarlierCluster.Variable} must be CLUSTER-ID/REVISION, with a hexadecimal ID, not '{text}'");
+    }
+
     /// <summary>Adds the running cluster's ID and revision to the target. Without endpoints, only the revision is
-    /// added, from the environment.</summary>
+    /// added, from the environment. For the archive of a replaced cluster, the running one is not asked.</summary>
     public static async Task<RestoreTarget> AskAsync(
         ClusterAccess access, RestoreTarget target, CancellationToken token)
     {
+        if (ReadEarlier() is { } earlier)
+            return target.In(earlier);
         if (access.Endpoints.Count == 0)
         {
             return long.TryParse(Environment.GetEnvironmentVariable(RevisionVariable), out long revision)
@@ -74,7 +86,8 @@ internal sealed class ArchiveSource(IDisk disk, IBackupFormats? formats)
     {
         TimeSpan wait = parsed.GetValue(_asOf) is null ? ReadWait(parsed) : TimeSpan.Zero; // The past cannot catch up.
         ArchiveReader archive = await ArchiveWait.OpenAsync(folder, each => each.IsBehind(target), wait, token);
-        if (cluster.Endpoints.Count > 0 && target.Timeline is null && archive.CurrentOf(target) is { } current)
+        bool isOfRunningCluster = cluster.Endpoints.Count > 0 && target is { Timeline: null, Earlier: null };
+        if (isOfRunningCluster && archive.CurrentOf(target) is { } current)
             await LiveHistory.RequireAsync(cluster, current, token);
         return archive;
     }

@@ -36,16 +36,22 @@ internal sealed class HistoryCommand(
         if (key is "" || (key is null) == (prefix is null))
             throw new CommandFailedException("give either a key with --of, or a --prefix");
         var history = new KeyHistory(
-            RawText.Encode(key ?? prefix), isPrefix: key is null, ChangeReport.ReadLimit(parsed, _limit));
+            RawText.Encode(key ?? prefix), isPrefix: key is null, ChangeReport.ReadLimit(parsed, _limit))
+        {
+            TakenOver = ArchiveSource.ReadEarlier(),
+        };
         var report = new ChangeReport(history, error);
         (long since, long? timeline) = (ReadSince(parsed), TargetOptions.ReadNumber(parsed, _timeline, int.MaxValue));
         string sought = timeline is null ? "archive" : $"timeline {timeline}";
+        bool IsNamed(TimelineWindow window) => window.Timeline.Number == timeline;
         RestoreTarget latest = await AskClusterAsync(parsed, token);
         return await source.TryOutAsync(parsed, async (folder, replay) =>
         {
             ArchiveReader archive = await source.OpenAsync(parsed, folder, latest, new ClusterAccess(), token);
             TimelineWindow[] windows =
-                [.. archive.Windows.Where(each => (timeline ?? each.Timeline.Number) == each.Timeline.Number)];
+            [
+                .. Searched(archive, latest.Earlier).Where(each => timeline is null || IsNamed(each)),
+            ];
             if (windows.Length == 0)
                 throw new CommandFailedException($"{folder.Url} holds no {sought}");
             if (archive.IsBehind(latest))
@@ -56,6 +62,16 @@ internal sealed class HistoryCommand(
             AsOfOption.Warn(folder.Store, error);
             return await report.PrintAsync(table => print(parsed, table));
         });
+    }
+
+    /// <summary>Returns the timelines to search. In the archive of a replaced cluster, those are only the timelines
+    /// that have led to the data of the promoted cluster.</summary>
+    private static IEnumerable<TimelineWindow> Searched(ArchiveReader archive, EarlierCluster? earlier)
+    {
+        if (earlier?.ClusterId is not { } id)
+            return archive.Windows;
+        int? last = archive.History.PresentOf(id, owner: null)?.Number;
+        return archive.HistoryOf(id).Where(each => each.Timeline.Number <= last);
     }
 
     // An unreachable cluster only causes a warning, because the history is most needed during an outage.

@@ -103,8 +103,12 @@ internal sealed class LostWritesCommand(JobCommand job, ArchiveSource source, Fu
     // A restored source has another ID, and its revisions do not continue these.
     private async Task<bool> NoteRestoresAsync(ArchiveReader archive, TimelineWindow last)
     {
+        IReadOnlyList<TimelineRecord> later = archive.History.LaterLivesOf(last.Timeline.Record!);
         Timeline[] restored =
-            [.. archive.Contents.Restorable.Where(each => each.Record!.Parent == last.Timeline.Number)];
+        [
+            .. archive.Contents.Restorable.Where(each => later.Contains(each.Record))
+                .DistinctBy(each => each.Record!.ClusterId),
+        ];
         foreach (Timeline timeline in restored)
         {
             await job.Error.WriteLineAsync(

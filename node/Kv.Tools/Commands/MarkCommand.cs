@@ -55,22 +55,35 @@ internal sealed class MarkCommand(JobCommand job, ArchiveSource source, IBackupF
         // A dry run precedes the promotion, so the successor may not have an ID yet.
         SourceMarker marker = await SourceMarker.OpenAsync(folder, formats, id, token);
         ReplacementMark mark = marker.Blank with { ReplacedBy = isDry ? "0" : successor, Revision = revision };
-        if (mark.ReplacedBy is not null)
-            mark = await TrySignAsync(parsed, mark);
         if (isDry)
             await marker.ProbeAsync(token);
-        bool stops = isDry ? marker.Stops(mark) : await marker.WriteAsync(mark, token);
-        if (!stops && mark.ReplacedBy is not null)
-            await job.Error.WriteLineAsync($"Warning: the mark only warns, because {Explain(marker, mark)}.");
+        bool stops = await MarkAsync(parsed, folder, marker, mark, token);
+
+        // A reinstalled source does not continue the revisions of the mark, so its own mark names no revision.
+        if (marker.Reinstalled is { } later && later.Blank.ClusterId != successor)
+            stops = await MarkAsync(parsed, folder, later, later.Blank with { ReplacedBy = mark.ReplacedBy }, token);
         return new JsonObject { [isDry ? "canMark" : "replaced"] = id, ["stops"] = stops }.ToJsonString();
     }
 
+    /// <summary>Signs a mark and writes it, unless this is a dry run.</summary>
+    /// <returns>Whether the marked cluster stops, or would stop.</returns>
+    private async Task<bool> MarkAsync(
+        ParseResult parsed, ArchiveFolder folder, SourceMarker marker, ReplacementMark mark, CancellationToken token)
+    {
+        if (mark.ReplacedBy is not null)
+            mark = await TrySignAsync(parsed, mark, folder.Url);
+        bool stops = parsed.GetValue(_dry) ? marker.Stops(mark) : await marker.WriteAsync(mark, token);
+        if (!stops && mark.ReplacedBy is not null)
+            await job.Error.WriteLineAsync($"Warning: the mark only warns, because {Explain(marker, mark)}.");
+        return stops;
+    }
+
     // A mark that only warns is better than none.
-    private async Task<ReplacementMark> TrySignAsync(ParseResult parsed, ReplacementMark mark)
+    private async Task<ReplacementMark> TrySignAsync(ParseResult parsed, ReplacementMark mark, string folderUrl)
     {
         try
         {
-            return formats is null ? mark : mark.Sign(formats, source.Encoding.ReadIdentities(parsed));
+            return formats is null ? mark : mark.Sign(formats, source.Encoding.ReadIdentities(parsed), folderUrl);
         }
         catch (Exception fault) when (fault is CommandFailedException or IOException or UnauthorizedAccessException)
         {

@@ -144,7 +144,12 @@ internal sealed class RestoreCommand
                 storage.RequireOriginal(info);
             await using Stream content = await storage.OpenAsync(info, cancellationToken);
             var source = new SnapshotSource(
-                storage.Location, content, info.Label?.PlainSize ?? info.File.Size, newest?.Sha256 ?? sha256);
+                storage.Location, content, info.Label?.PlainSize ?? info.File.Size, newest?.Sha256 ?? sha256)
+            {
+                Link = info.Label is { ClusterId: { } taken } label
+                    ? new DataLink(LinkKind.Restore, taken) { Url = storage.Location, Revision = label.Revision }
+                    : null,
+            };
             await restore.FromStoreAsync(source, _encoding.CreateDecoding(parsed), cancellationToken);
             if (sha256.Length == 0)
                 AsOfOption.Warn(store, _error);

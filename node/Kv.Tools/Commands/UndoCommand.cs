@@ -62,6 +62,8 @@ internal sealed class UndoCommand(JobCommand job, ArchiveSource source, TextWrit
         RestoreTarget target = _targets.Read(parsed, header.ClusterId);
         long known = Math.Min(applied ?? long.MaxValue, header.Revision);
         target = target with { ClusterRevision = known, DeletedBy = known };
+        if (ArchiveSource.ReadEarlier() is { } earlier)
+            target = target.In(earlier);
         long? compared = applied ?? (target.DeletedKey is null ? null : known);
         long revision = await source.TryOutAsync(parsed, async (folder, replay) =>
         {

@@ -156,6 +156,7 @@ public sealed class ArchiveRestoreTests
         await using ArchiveWorld world = await FilledAsync();
         await world.KillAsync();
         await world.RestoreInPlaceAsync(new RestoreTarget { Revision = 2 });
+        world.Cluster.Origin = ""; // An earlier release has made the restore, so nothing links the two clusters.
         world.Options = world.Options with { Owner = "another" };
         await world.CatchUpAsync();
 

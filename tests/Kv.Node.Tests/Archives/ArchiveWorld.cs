@@ -140,7 +140,7 @@ internal sealed class ArchiveWorld : IAsyncDisposable
             using var replay = new Replay(Folder, Plain, Disk, file);
             RestorePoint point = await archive.ReplayAsync(target, replay, Token);
             long skipped = Math.Max(0, archive.HighestRevisionNear(point) - point.Revision);
-            return new ReplayedFile(skipped, replay.SourceSize);
+            return new ReplayedFile(skipped, replay.SourceSize) { Origin = archive.OriginOf(point, result: "") };
         });
         Cluster.StartFrom(options.DataDirectory);
     }

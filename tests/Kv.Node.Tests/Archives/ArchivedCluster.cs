@@ -48,6 +48,9 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
 
     public ulong ClusterId { get; private set; } = MemberSetup.ClusterId;
 
+    /// <summary>What the members report about the restore or promotion that has created the cluster.</summary>
+    public string Origin { get; set; } = "";
+
     public Action<MemberFacts>? Falsify { get; set; }
 
     public bool ConfirmsSnapshots { get; set; } = true;
@@ -118,9 +121,11 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
         Stepped.Elect();
     }
 
-    /// <summary>Replaces all members with empty ones of the same IDs. The cluster keeps its ID.</summary>
-    public void StartEmpty(int seed)
+    /// <summary>Replaces all members with empty ones of the same IDs.</summary>
+    /// <param name="clusterId">The new cluster's ID; null to keep the present one.</param>
+    public void StartEmpty(int seed, ulong? clusterId = null)
     {
+        (ClusterId, Origin) = (clusterId ?? ClusterId, "");
         Stepped.Dispose();
         Stepped = new SteppedCluster(_founders, seed, Adjust);
         Stepped.Elect();
@@ -149,6 +154,7 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
         }
 
         ClusterId = restored.ClusterId;
+        Origin = RestoreOrigin.FindLink(new RealDisk(), directory, ClusterId);
         Stepped.Start(restored.NodeId);
         Stepped.Elect();
         Pass();
@@ -169,6 +175,7 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
                 ClusterId = ClusterId,
                 MemberId = each.Id.Value,
                 IsLeader = each.View.IsLeader,
+                Origin = Origin,
                 UnixMilliseconds = NowOf(each),
                 MemberIds = { Stepped.Members.Select(member => member.Id.Value) },
                 Marks = { wantsMarks ? _feeds[each.Id.Value].Marks.All() : [] },

@@ -170,11 +170,12 @@ public sealed class ReplacementTests
         }
     }
 
-    // To the archive, a promotion in place looks like a restore with a new owner.
+    // To the archive, a promotion in place by an earlier release looks like a restore with a new owner and no link.
     private static async Task ReturnAsync(ArchiveWorld world, string owner)
     {
         await world.KillAsync();
         await world.RestoreInPlaceAsync(new RestoreTarget());
+        world.Cluster.Origin = "";
         world.Options = world.Options with { Owner = owner };
         await WriteAsync(world, rounds: 1);
     }

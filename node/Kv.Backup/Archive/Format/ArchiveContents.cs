@@ -45,6 +45,9 @@ public sealed partial class ArchiveContents
 
     public int NextNumber { get; private set; } = 1;
 
+    /// <summary>Whether the listing showed any <see cref="ReplacementMark"/>.</summary>
+    public bool HasMarks => _markKeys.Count > 0;
+
     public static async Task<ArchiveContents> ReadAsync(ArchiveFolder folder, CancellationToken cancellationToken)
     {
         var contents = new ArchiveContents(folder);
@@ -83,60 +86,8 @@ public sealed partial class ArchiveContents
         return contents;
     }
 
-    /// <summary>The timelines that are linked to a cluster by its ID or its owner, directly or through others.
-    /// </summary>
-    public IReadOnlyList<Timeline> RelatedTo(string clusterId, string? owner)
-    {
-        List<Timeline> related = [.. All.Where(each => each.Record?.IsRelatedTo(clusterId, owner) == true)];
-        for (int at = 0; at < related.Count; at++)
-        {
-            TimelineRecord known = related[at].Record!;
-            related.AddRange(
-                [.. All.Where(each => each.Record?.IsRelatedTo(known.ClusterId, known.Owner) == true).Except(related)]);
-        }
-
-        return [.. related.OrderBy(each => each.Number)];
-    }
-
-    /// <summary>Whether a standby has replaced the timeline's cluster or a related one, and an unrelated cluster has
-    /// been archived here since. That happens when a replaced site becomes a standby, and is promoted.</summary>
-    public bool IsSuperseded(Timeline timeline)
-    {
-        if (_markKeys.Count == 0 || Restorable is not [.., var newest] || newest.Number <= timeline.Number)
-            return false;
-        IReadOnlyList<Timeline> line = RelatedTo(timeline.Record!.ClusterId, timeline.Record.Owner);
-        return !line.Contains(newest)
-            && line.Any(each => _markKeys.Contains(_folder.ReplacedKey(each.Record!.ClusterId)));
-    }
-
-    /// <summary>The owner under which a cluster is archived. An operator that has lost its status may pass the owner
-    /// of a superseded cluster again. That must not make the two clusters related.</summary>
-    /// <param name="given">The value of --owner.</param>
-    public string? OwnerOf(string clusterId, string? given)
-    {
-        IReadOnlyList<Timeline> own = RelatedTo(clusterId, owner: null);
-        return RelatedTo(clusterId, given).Except(own).Any(IsSuperseded)
-            ? (own.Count > 0 ? own[^1] : Restorable[^1]).Record!.Owner
-            : given;
-    }
-
-    /// <summary>The IDs that a cluster had before its restores, by the parents of its newest timeline. If it has no
-    /// timeline yet, its owner tells which one it is going to continue.</summary>
-    public IReadOnlyList<string> EarlierIdsOf(string clusterId, string? owner)
-    {
-        TimelineRecord[] records = [.. All.Select(each => each.Record).OfType<TimelineRecord>()];
-        TimelineRecord? at = records.Where(each => each.ClusterId == clusterId).MaxBy(each => each.Number);
-        if (at is null && RelatedTo(clusterId, OwnerOf(clusterId, owner)) is [.., var parent])
-            at = parent.Record;
-        HashSet<string> ids = [];
-        while (at is { } child)
-        {
-            ids.Add(child.ClusterId);
-            at = Array.Find(records, each => each.Number == child.Parent && each.Number < child.Number);
-        }
-
-        return [.. ids.Except([clusterId])];
-    }
+    /// <summary>Whether the listing showed a <see cref="ReplacementMark"/> for this cluster.</summary>
+    public bool ListsMarkOf(string clusterId) => _markKeys.Contains(_folder.ReplacedKey(clusterId));
 
     private static bool HasRecord(List<StoredObject> files) =>
         files.Exists(file => file.Key.EndsWith(ArchiveFolder.RecordEnding, StringComparison.Ordinal));
@@ -181,6 +132,7 @@ public sealed partial class ArchiveContents
 
         Timeline timeline = Get(match.Groups["id"].Value);
         _numbers.Add(timeline.Number);
+        timeline.NoteWritten(found.Time);
         if (match.Groups["name"] is { Success: true, Value: var name })
         {
             timeline.BaseFiles[name] = [.. timeline.BaseFiles.GetValueOrDefault(name) ?? [], found];

@@ -45,6 +45,11 @@ public sealed record TimelineRecord(
     /// data; 0 if there is none. Retention deletes an old timeline only in favor of one with the same origin.</summary>
     public int Origin { get; init; }
 
+    /// <summary>Where the cluster's data came from; null if that is not known, as in the records of releases before
+    /// 10.6.0. A timeline that begins after a gap repeats the link of the timeline before it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DataLink? Continues { get; init; }
+
     public ulong ParseClusterId() => Convert.ToUInt64(ClusterId, fromBase: 16);
 
     public bool IsRelatedTo(string clusterId, string? owner) =>

@@ -23,6 +23,10 @@ public sealed record ReplacementMark(int Version, string ClusterId) : IArchiveRe
     /// <summary>A signature for each recipient whose private key the writer had.</summary>
     public IReadOnlyDictionary<string, string>? Signatures { get; init; }
 
+    /// <summary>Like <see cref="Signatures"/>, but these also cover the URL of the archive, so they are worthless in a
+    /// copy of the mark in another folder. Releases before 10.6.0 write none.</summary>
+    public IReadOnlyDictionary<string, string>? FolderSignatures { get; init; }
+
     /// <summary>Reads a cluster's marks, oldest first. There are none, one or two.</summary>
     public static async Task<IReadOnlyList<ReplacementMark>> ReadAsync(
         ArchiveFolder folder, string clusterId, CancellationToken token)
@@ -39,21 +43,30 @@ public sealed record ReplacementMark(int Version, string ClusterId) : IArchiveRe
         return marks;
     }
 
-    public ReplacementMark Sign(IBackupFormats formats, string? identities) =>
-        this with { Signatures = formats.Sign(ToSignedText(), identities) };
+    /// <param name="folderUrl">The archive into which the mark will be written.</param>
+    public ReplacementMark Sign(IBackupFormats formats, string? identities, string folderUrl) => this with
+    {
+        Signatures = formats.Sign(ToSignedText(), identities),
+        FolderSignatures = formats.Sign(ToSignedText(folderUrl), identities),
+    };
+
+    /// <summary>Whether the successor that the mark names is one of these clusters.</summary>
+    public bool NamesOneOf(IEnumerable<string> clusterIds) => clusterIds.Any(id => id == ReplacedBy);
 
     /// <summary>Whether the mark stops a cluster whose archive is encrypted for these keys.</summary>
     /// <param name="recipients">See <see cref="ArchiverOptions.Recipients"/>.</param>
-    public bool Stops(string recipients, IBackupFormats? formats)
-    {
-        if (ReplacedBy is null)
-            return false;
-        return recipients is "" || recipients.Split(',').Any(IsSignedFor);
+    public bool Stops(string recipients, IBackupFormats? formats) =>
+        ReplacedBy is not null && (recipients is "" || IsSigned(Signatures, ToSignedText(), recipients, formats));
 
-        bool IsSignedFor(string recipient) =>
-            Signatures?.GetValueOrDefault(recipient.ToLowerInvariant()) is { } signature
-            && formats?.Verify(ToSignedText(), recipient, signature) == true;
-    }
+    /// <summary>Whether the mark was signed for this very archive, with one of its private keys.</summary>
+    public bool IsSignedFor(string folderUrl, string recipients, IBackupFormats? formats) =>
+        IsSigned(FolderSignatures, ToSignedText(folderUrl), recipients, formats);
+
+    private static bool IsSigned(
+        IReadOnlyDictionary<string, string>? signatures, byte[] text, string recipients, IBackupFormats? formats) =>
+        recipients.Split(',').Any(recipient =>
+            signatures?.GetValueOrDefault(recipient.ToLowerInvariant()) is { } signature
+            && formats?.Verify(text, recipient, signature) == true);
 
     private static ReplacementMark? TryParse(ArraySegment<byte>? bytes, string clusterId)
     {
@@ -74,4 +87,8 @@ public sealed record ReplacementMark(int Version, string ClusterId) : IArchiveRe
     // The first line keeps a signature from having a meaning elsewhere. Only the last field can have a line break.
     private byte[] ToSignedText() => Encoding.UTF8.GetBytes(string.Create(
         CultureInfo.InvariantCulture, $"kvoperator.io/replaced/v1\n{ClusterId}\n{ReplacedBy}\n{Revision}\n{Owner}"));
+
+    private byte[] ToSignedText(string folderUrl) => Encoding.UTF8.GetBytes(string.Create(
+        CultureInfo.InvariantCulture,
+        $"kvoperator.io/replaced-in-folder/v1\n{ClusterId}\n{ReplacedBy}\n{Revision}\n{folderUrl}"));
 }

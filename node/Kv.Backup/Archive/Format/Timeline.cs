@@ -17,6 +17,12 @@ public sealed class Timeline(string id)
     /// <summary>The lowest and highest number among the listed segments; 0 if there is none.</summary>
     public (long First, long Last) Segments { get; private set; }
 
+    /// <summary>When the oldest listed file was written, by the store's clock; null if none was listed.</summary>
+    public DateTime? FirstWritten { get; private set; }
+
+    /// <summary>When the newest listed file was written, by the store's clock; null if none was listed.</summary>
+    public DateTime? LastWritten { get; private set; }
+
     public int Number => int.Parse(id.AsSpan(0, 8), System.Globalization.CultureInfo.InvariantCulture);
 
     /// <summary>The listed files of bases and attempts, by the name of the base.</summary>
@@ -83,6 +89,12 @@ public sealed class Timeline(string id)
         while (first <= last && (Listed.Contains(first) || await ExistsAsync(folder, first, token)))
             first++;
         return first <= last ? first : null;
+    }
+
+    internal void NoteWritten(DateTime time)
+    {
+        FirstWritten = FirstWritten < time ? FirstWritten : time;
+        LastWritten = LastWritten > time ? LastWritten : time;
     }
 
     internal void AddSegment(long sequence)

@@ -20,9 +20,11 @@ public sealed class ArchiveReader
     private readonly ArchiveFolder _folder;
 
     private ArchiveReader(ArchiveFolder folder, ArchiveContents contents, IReadOnlyList<TimelineWindow> windows) =>
-        (_folder, Contents, Windows) = (folder, contents, windows);
+        (_folder, Contents, History, Windows) = (folder, contents, new DataHistory(contents), windows);
 
     public ArchiveContents Contents { get; }
+
+    public DataHistory History { get; }
 
     /// <summary>Oldest first.</summary>
     public IReadOnlyList<TimelineWindow> Windows { get; }
@@ -84,9 +86,12 @@ public sealed class ArchiveReader
         TimelineWindow window = choices[^1];
         if (!target.IsFixed)
             CheckEnd(target, window, warnings.Add);
+        if (target is { IsFixed: false, DeletedKey: null, Timeline: null })
+            CheckEmptyStart(window, warnings.Add);
         ulong? index = target.Index;
+        TimelineWindow[] withEarlierLives = [.. EarlierLivesOf(target, choices), .. choices];
         if (target.DeletedKey is not null)
-            (window, index) = await FindDeletionAsync(choices, target, replay, cancellationToken);
+            (window, index) = await FindDeletionAsync(withEarlierLives, target, replay, cancellationToken);
         else if (target.Time is not null)
             (window, index) = await FindTimeAsync(choices, target, warnings.Add, cancellationToken);
         else if (target.Revision is null)
@@ -108,7 +113,11 @@ public sealed class ArchiveReader
         bool IsReached(ReplayStore store) => store.Index >= index || store.Revision >= target.Revision;
         if (!await replay.ReachAsync(window, bases, IsReached, warnings.Add, cancellationToken))
             throw Unreachable($"the log ends at revision {replay.Store.Revision}");
-        if (target is { IsFixed: false, ClusterRevision: null } && choices[^1] == Windows[^1])
+        if (target.Earlier is { } earlier)
+        {
+            warnings.InsertRange(0, DescribeEarlier(earlier, target, window, replay.Store.Revision));
+        }
+        else if (target is { IsFixed: false, ClusterRevision: null } && choices[^1] == Windows[^1])
         {
             string end = DescribeEnd(choices[^1], target.DeletedKey is null ? replay.Store.Revision : 0);
             warnings.Insert(0, $"The archive ends at {end}. The cluster was not asked whether it had later writes.");
@@ -129,6 +138,91 @@ public sealed class ArchiveReader
     public long HighestRevisionNear(RestorePoint point) =>
         RelatedTo(Windows.First(each => each.Timeline.Number == point.Timeline)).Max(each => each.Until.Revision);
 
+    /// <summary>Returns what a data directory that was restored to this point records about its origin.</summary>
+    /// <param name="result">What the restore reports.</param>
+    public RestoreOrigin OriginOf(RestorePoint point, string result)
+    {
+        TimelineWindow window = Windows.First(each => each.Timeline.Number == point.Timeline);
+        Lineage lineage = History.LineageOf(window.Timeline.Record!);
+        return new RestoreOrigin($"{_folder.Url}, timeline {point.Timeline}, entry {point.Index}", Result: result)
+        {
+            Link = new DataLink(LinkKind.Restore, point.ClusterId)
+            {
+                Url = _folder.Url,
+                Timeline = point.Timeline,
+                Revision = point.Revision,
+                RestoredFrom = DataLink.Join(lineage.RestoredFrom.Skip(1)),
+                TakenOver = DataLink.Join(lineage.TakenOver),
+            },
+        };
+    }
+
+    /// <summary>Returns the timelines with the history of a cluster's data, oldest first: those that are related to the
+    /// cluster, and those of the clusters whose data it continues.</summary>
+    public IEnumerable<TimelineWindow> HistoryOf(string clusterId)
+    {
+        if (History.PresentOf(clusterId, owner: null) is not { } present)
+            return [];
+        Lineage lineage = History.LineageOf(present);
+        HashSet<TimelineWindow> related = [.. RelatedTo(clusterId, owner: null)];
+        return Windows.Where(each => related.Contains(each) || lineage.Continues(each.Timeline.Record!.ClusterId));
+    }
+
+    /// <summary>Returns the warnings for a moment in the archive of a cluster that the restored one has replaced.
+    /// </summary>
+    private static IEnumerable<string> DescribeEarlier(
+        EarlierCluster earlier, RestoreTarget target, TimelineWindow window, long reached)
+    {
+        if (target.DeletedKey is not null)
+            yield return "The deletion is from before the promotion. Check its time, because it may not be the last.";
+        if (window.Timeline.Record!.ClusterId == earlier.ClusterId && reached > earlier.Revision)
+        {
+            yield return $"The promoted cluster took over at revision {earlier.Revision}, so this moment has writes "
+                + "that it never had.";
+        }
+    }
+
+    /// <summary>Fails or warns if the latest moment is that of a cluster that began empty, although the archive has the
+    /// writes of an earlier cluster. A person who restores after a reinstall usually wants those writes.</summary>
+    private void CheckEmptyStart(TimelineWindow window, Action<string> warn)
+    {
+        int? lacked = History.EmptyStartOf(window.Timeline.Record!)?.Timeline;
+        if (Windows.FirstOrDefault(each => each.Timeline.Number == lacked) is not { HasWrites: true } earlier)
+            return;
+        string wayOn = $"name timeline {lacked}, which ends at {DescribeEnd(earlier, reached: 0)}";
+        if (!window.HasWrites)
+            throw Unreachable($"this cluster began empty; to get the earlier cluster's newest write, {wayOn}", earlier);
+        warn($"This cluster began empty. To get the data of the earlier cluster instead, {wayOn}.");
+    }
+
+    /// <summary>Returns the timelines from which the chosen ones were restored across a reinstall. A timeline that has
+    /// gone on since then does not count, because its cluster still runs, and the chosen ones are those of a copy.
+    /// </summary>
+    private IEnumerable<TimelineWindow> EarlierLivesOf(RestoreTarget target, TimelineWindow[] chosen)
+    {
+        if (target.Timeline is not null)
+            return [];
+        IReadOnlyList<string> restored = History.LineageOf(chosen[^1].Timeline.Record!).RestoredFrom;
+        return Windows.Except(RelatedTo(chosen[^1]))
+            .Where(each => restored.Contains(each.Timeline.Record!.ClusterId))
+            .Where(each => each.Timeline.Number < chosen[0].Timeline.Number)
+            .Where(each => each.Until.Time <= ArchiveTime.ToMark(chosen[^1].Timeline.Record!.Began));
+    }
+
+    /// <summary>Whether a target that this archive lacks could be in the archive of a cluster that the target's cluster
+    /// has replaced. A time after the promotion cannot, although the replaced cluster may have gone on for a while.
+    /// </summary>
+    private bool MayBeEarlier(RestoreTarget target)
+    {
+        if (target.Earlier is not null || (target is { IsFixed: false, DeletedKey: null, Timeline: null }))
+            return false;
+        DataLink? promotion = CurrentOf(target)?.Timeline.Record is { } present ? History.PromotionOf(present) : null;
+        return !(target.Time > promotion?.Time) && (target.Timeline is not null || !IsAhead(target));
+    }
+
+    private CommandFailedException Missing(RestoreTarget target, CommandFailedException failure) =>
+        MayBeEarlier(target) ? new(failure.Message) { Reason = nameof(JobFailure.NotInArchive) } : failure;
+
     // Only a listing finds earlier bases and timelines, so no lookup has shown the view that they are hidden.
     private async Task NoteHiddenStartsAsync(RestoreTarget target, CancellationToken token)
     {
@@ -146,7 +240,7 @@ public sealed class ArchiveReader
         RelatedTo(window.Timeline.Record!.ClusterId, window.Timeline.Record.Owner);
 
     private IEnumerable<TimelineWindow> RelatedTo(string clusterId, string? owner) =>
-        Windows.IntersectBy(Contents.RelatedTo(clusterId, owner), each => each.Timeline);
+        Windows.IntersectBy(History.RelatedTo(clusterId, owner), each => each.Timeline);
 
     /// <summary>Fails or warns if the archive ends before the cluster's log does. That would change which moment is
     /// the latest, and which deletion is the last.</summary>
@@ -184,14 +278,17 @@ public sealed class ArchiveReader
             .. (target switch
             {
                 { Timeline: { } number } => Windows.Where(each => each.Timeline.Number == number),
-                { ClusterId: { } id } => RelatedTo(id, owner: null),
+                { ClusterId: { } id, IsFixed: true } => HistoryOf(id),
+                { ClusterId: { } id } => RelatedTo(id, owner: null).Where(each => !IsAfterPromotion(each, target)),
                 _ => Windows,
             }).Where(each => each.Covers(target)),
         ];
         if (choices.Length == 0)
-            throw NotFound(target);
-        if (choices.Where(each => !Contents.IsSuperseded(each.Timeline)).ToArray() is [_, ..] current)
+            throw Missing(target, NotFound(target));
+        if (choices.Where(each => !History.IsSuperseded(each.Timeline)).ToArray() is [_, ..] current)
             choices = current;
+        if (!target.IsFixed)
+            choices = [.. choices.Except(EarlierLivesOf(target, [choices[^1]]))];
         TimelineWindow[] line = [.. choices.Intersect(RelatedTo(choices[^1]))];
         bool isAmbiguous = target.IsFixed
             ? choices.Skip(1).Any(each => target.Time is null || !each.Follows(choices[0]))
@@ -203,6 +300,11 @@ public sealed class ArchiveReader
             ? throw Unreachable("the cluster has come back without its data, so name the timeline that is meant")
             : line;
     }
+
+    /// <summary>Whether a timeline is newer than those of the replaced cluster for which the target is meant. The
+    /// promoted cluster has none of its data.</summary>
+    private bool IsAfterPromotion(TimelineWindow window, RestoreTarget target) =>
+        target.Earlier is not null && window.Timeline.Number > CurrentOf(target)?.Timeline.Number;
 
     /// <summary>Finds the timeline and the entry for a time. After a clock was set back, several timelines contain the
     /// same time, and the one with the lowest <see cref="TimeDoubt"/> is chosen.</summary>
@@ -311,7 +413,8 @@ public sealed class ArchiveReader
             }
         }
 
-        throw Unreachable($"the archive has no deletion of the key '{Encoding.UTF8.GetString(key.Span)}'");
+        string text = Encoding.UTF8.GetString(key.Span);
+        throw Missing(target, Unreachable($"the archive has no deletion of the key '{text}'"));
     }
 
     private sealed class DeletionFinder(ReplayStore store, ReadOnlyMemory<byte> key, long deletedBy) : IChangeSink

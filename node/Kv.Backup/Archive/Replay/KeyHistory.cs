@@ -41,9 +41,14 @@ public sealed class KeyHistory(ReadOnlyMemory<byte> wanted, bool isPrefix, int c
     private (string User, KeyOperation Deletion, long Time) _entry = ("", KeyOperation.Delete, 0);
     private (int Timeline, MvccStore? Store) _replayed;
     private long _since;
+    private long? _lastRevision;
 
     /// <summary>Changes up to this revision are ignored.</summary>
     public long AfterRevision { get; init; }
+
+    /// <summary>If set, the changes that this replaced cluster made after its successor took over are ignored.
+    /// </summary>
+    public EarlierCluster? TakenOver { get; init; }
 
     /// <summary>Whether the changes have their values and their whole keys. Otherwise very long keys are cut.</summary>
     public bool KeepsValues { get; init; }
@@ -70,6 +75,7 @@ public sealed class KeyHistory(ReadOnlyMemory<byte> wanted, bool isPrefix, int c
         IReadOnlyList<BaseRecord> bases = window.Timeline.Bases;
         List<string> skipped = [];
         (_since, replay.Applying, MissingKey) = (since, NoteEntry, null);
+        _lastRevision = window.Timeline.Record!.ClusterId == TakenOver?.ClusterId ? TakenOver.Revision : null;
         BaseRecord? start =
             bases.LastOrDefault(each => each.Mark.Time < since || each.Revision <= AfterRevision) ?? bases[0];
         while (start is not null)
@@ -122,7 +128,7 @@ public sealed class KeyHistory(ReadOnlyMemory<byte> wanted, bool isPrefix, int c
 
     public bool TryAdd(in Change change)
     {
-        if (change.Revision.Main <= AfterRevision)
+        if (change.Revision.Main <= AfterRevision || change.Revision.Main > _lastRevision)
             return true;
         int keyBytes = KeepsValues ? change.Key.Length : Math.Min(change.Key.Length, KeyBytesMax);
         KeyValue? put = change.IsDelete ? null : KeyValue.Parser.ParseFrom(change.KeyValue.Span);

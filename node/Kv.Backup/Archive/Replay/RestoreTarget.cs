@@ -29,9 +29,22 @@ public sealed record RestoreTarget
     /// timeline.</summary>
     public long DeletedBy { get; init; } = long.MaxValue;
 
+    /// <summary>Set if the archive is that of a cluster from which the restored cluster has taken over.</summary>
+    public EarlierCluster? Earlier { get; private init; }
+
     /// <summary>Whether the target is a time, revision or index, and so does not depend on where the log
     /// ends.</summary>
     public bool IsFixed => this is not { Time: null, Revision: null, Index: null };
+
+    /// <summary>Returns this target for the archive of a cluster that the running one has replaced. That archive does
+    /// not follow the running cluster, and its writes after the promotion never reached the running cluster.</summary>
+    public RestoreTarget In(EarlierCluster earlier) => this with
+    {
+        Earlier = earlier,
+        ClusterId = earlier.ClusterId,
+        ClusterRevision = null,
+        DeletedBy = earlier.Revision ?? long.MaxValue,
+    };
 }
 
 /// <summary>The moment that a replay reached, printed as one line of JSON. The operator parses it.</summary>

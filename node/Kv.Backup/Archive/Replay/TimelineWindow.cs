@@ -9,6 +9,9 @@ public sealed record TimelineWindow(Timeline Timeline, LogEnd End)
 
     public TimeMark Until => End.Mark;
 
+    /// <summary>Whether the cluster has ever had a key. A store that was never written to is at revision 1.</summary>
+    public bool HasWrites => Until.Revision > 1;
+
     /// <summary>The damage to the end of the log, if there is any. The window then ends before it.</summary>
     public ArchiveDamagedException? Damage { get; private init; }
 

@@ -18,20 +18,41 @@ public sealed class SourceMarker
     /// <summary>The source's mark, before it names a successor.</summary>
     public ReplacementMark Blank { get; }
 
+    /// <summary>The marker for the cluster that has taken the source's place after a reinstall; null if there is none.
+    /// That cluster has another owner, so it needs a mark of its own to be stopped.</summary>
+    public SourceMarker? Reinstalled { get; private init; }
+
     /// <exception cref="CommandFailedException">The archive is not that cluster's.</exception>
     public static async Task<SourceMarker> OpenAsync(
         ArchiveFolder folder, IBackupFormats? formats, string clusterId, CancellationToken token)
     {
-        IReadOnlyList<Timeline> line = (await ArchiveContents.ReadAsync(folder, token)).RelatedTo(clusterId, null);
+        var history = new DataHistory(await ArchiveContents.ReadAsync(folder, token));
+        IReadOnlyList<Timeline> line = history.RelatedTo(clusterId, owner: null);
         TimelineRecord source = line.LastOrDefault(each => each.Record!.ClusterId == clusterId)?.Record
             ?? throw new CommandFailedException($"{folder.Url} holds no timeline of the cluster {clusterId}");
+
+        SourceMarker? reinstalled = null;
+        if (history.LaterLivesOf(source) is [.., var present] && !line.Any(each => each.Id == present.Id))
+        {
+            IReadOnlyList<Timeline> presentLine = history.RelatedTo(present.ClusterId, present.Owner);
+            reinstalled = new(folder, formats, present, await FindRecipientsAsync(folder, presentLine, token));
+        }
+
+        string? recipients = await FindRecipientsAsync(folder, line, token);
+        return new SourceMarker(folder, formats, source, recipients) { Reinstalled = reinstalled };
+    }
+
+    /// <summary>Returns the keys for which the archiver of these timelines has encrypted last: empty if it does not
+    /// encrypt, and null if that is not known.</summary>
+    private static async Task<string?> FindRecipientsAsync(
+        ArchiveFolder folder, IReadOnlyList<Timeline> line, CancellationToken token)
+    {
         if (line.LastOrDefault(each => each.Bases.Count > 0) is not { } newest)
-            return new SourceMarker(folder, formats, source, recipients: null);
+            return null;
 
         // Before 10.4.0, only the bases named their recipients.
         LogEnd end = (await TimelineWindow.ReadAsync(folder, newest, token)).End;
-        string? recipients = end.Recipients ?? (end.Source is null ? newest.Bases[^1].Recipients : "");
-        return new SourceMarker(folder, formats, source, recipients);
+        return end.Recipients ?? (end.Source is null ? newest.Bases[^1].Recipients : "");
     }
 
     /// <summary>Predicts the archiver's verdict from the keys that it has used last.</summary>

@@ -16,6 +16,9 @@ public sealed record StandbyRecord(
 {
     public SourceFacts? Source { get; init; }
 
+    /// <summary>The URL of the archive that is replayed; null if a release before 10.6.0 has saved this.</summary>
+    public string? Archive { get; init; }
+
     /// <summary>The last hash of the source that could be compared.</summary>
     public KeyValueHash? Compared { get; init; }
 

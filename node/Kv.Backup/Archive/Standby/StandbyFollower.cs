@@ -6,7 +6,8 @@ using Kv.Store;
 namespace Kv.Backup;
 
 /// <summary>Replays one timeline of an archive onto a local database, and only reads the archive. It asks for the
-/// next segment by name. It lists the archive only at its start, and when that segment is overdue.</summary>
+/// next segment by name. It lists the archive only at its start, when that segment is overdue, and when
+/// <see cref="SourceWatch"/> has seen a sign that the source was restored or replaced.</summary>
 /// <param name="directory">The caller holds its lock.</param>
 public sealed class StandbyFollower(
     ArchiveFolder folder, SnapshotDecoding decoding, IDisk disk, StandbyDirectory directory, TimeProvider clock)
@@ -20,6 +21,7 @@ public sealed class StandbyFollower(
     private static readonly TimeSpan SurveyPauseMax = TimeSpan.FromMinutes(5);
 
     private readonly StandbyShrinker _shrinker = new(clock);
+    private readonly SourceWatch _watch = new(folder, clock);
     private volatile StandbyRecord? _held = directory.Read();
     private volatile StandbyException? _finding;
     private volatile bool _isAtEnd;
@@ -42,6 +44,7 @@ public sealed class StandbyFollower(
         get
         {
             StandbyRecord? held = _held;
+            SourceFate? fate = held is null ? null : FateOf(held);
             (StandbyState state, string? problem) = (held, _finding) switch
             {
                 ({ IsPromoted: true }, _) => (StandbyState.Promoted, "a promotion has taken over the data"),
@@ -49,11 +52,12 @@ public sealed class StandbyFollower(
                 (null or { Status.AsOf: null }, _) when !IsOverdue || held is null => (StandbyState.Starting, null),
                 ({ IsMismatch: true, Compared: { } theirs }, _) => (StandbyState.HashMismatch,
                     $"the standby's hash at revision {theirs.Revision} is not the source's, {theirs.Hash}"),
+                (not null, _) when fate is not null => StandbySurvey.Describe(fate, held.Timeline),
                 ({ Status.Seal: not null }, _) when !IsOverdue => (StandbyState.SourceSealed, null),
                 _ when IsOverdue => (_isAtEnd ? StandbyState.SourceSilent : StandbyState.CatchingUp, null),
                 _ => (IsIdle ? StandbyState.SourceIdle : StandbyState.Replaying, (string?)null),
             };
-            return (held?.Status ?? new StandbyStatus()) with { State = state, Problem = problem };
+            return (held?.Status ?? new StandbyStatus()) with { State = state, Problem = problem, Fate = fate };
         }
     }
 
@@ -95,6 +99,15 @@ public sealed class StandbyFollower(
 
     public void Dispose() => Interlocked.Exchange(ref _replay, null)?.Dispose();
 
+    // A cluster that began without the source's data, or whose origin is unknown, may only share the source's folder.
+    // Such a cluster says something about the source only once the source itself has stopped writing.
+    private SourceFate? FateOf(StandbyRecord held)
+    {
+        SourceFate? fate = _watch.FateOf(held.Timeline);
+        bool mayRunBeside = fate?.Kind is FateKind.StartedEmpty or FateKind.Unknown;
+        return mayRunBeside && !(IsOverdue && _isAtEnd) ? null : fate;
+    }
+
     private static StandbyState StateOf(Exception fault) => fault switch
     {
         StandbyException named => named.State,
@@ -108,10 +121,15 @@ public sealed class StandbyFollower(
     {
         if (_held is not { } held || Timeline > held.Timeline.Number)
         {
-            return await SurveyAsync(token) is { } first
-                && await BeginAsync(await first.ChooseAsync(Timeline, _held?.Timeline, token), token);
+            if (await SurveyAsync(token) is not { } first)
+                return false;
+            Timeline chosen = await first.ChooseAsync(Timeline, _held?.Timeline, token);
+            await BeginAsync(chosen, token);
+            await _watch.NoteAsync(first.Contents, chosen.Record!, token);
+            return true;
         }
 
+        await WatchAsync(held, token);
         (bool isDone, ArchiveDamagedException? damage) = await TryNextAsync(held, token);
         _isAtEnd = !isDone;
         bool isExpected = damage is null && !IsOverdue && _surveyed is not null && _finding is null;
@@ -120,10 +138,23 @@ public sealed class StandbyFollower(
 
         // The segment may have arrived during the listing.
         (isDone, damage) = await TryNextAsync(held, token);
-        if (!isDone && survey.Explain(held, damage) is { } own)
+        if (!isDone && survey.Explain(held, damage, FateOf(held)) is { } own)
             return await BeginAsync(own, token);
         _finding = null;
         return isDone;
+    }
+
+    // A failure does not hold up the replay. If the archive cannot be read at all, the replay reports that.
+    private async Task WatchAsync(StandbyRecord held, CancellationToken token)
+    {
+        try
+        {
+            await _watch.StepAsync(held.Timeline, token);
+        }
+        catch (Exception fault) when (fault is IOException or CommandFailedException)
+        {
+            token.ThrowIfCancellationRequested();
+        }
     }
 
     /// <returns>Null if it is too early. The pause grows, because listings and the download of a base cost money.
@@ -134,7 +165,10 @@ public sealed class StandbyFollower(
             return null;
         TimeSpan longer = PauseMax + (1.5 * (_surveyed?.Pause ?? default));
         _surveyed = (clock.GetTimestamp(), new[] { longer, SurveyPauseMax }.Min());
-        return new StandbySurvey(folder, await ArchiveContents.ReadAsync(folder, cancellationToken));
+        ArchiveContents contents = await ArchiveContents.ReadAsync(folder, cancellationToken);
+        if (_held is { } held)
+            await _watch.NoteAsync(contents, held.Timeline, cancellationToken);
+        return new StandbySurvey(folder, contents);
     }
 
     // The present database stays until the position names the new one.
@@ -317,6 +351,7 @@ public sealed class StandbyFollower(
 
     private StandbyRecord Describe(StandbyRecord held, ReplayStore store) => held with
     {
+        Archive = folder.Url,
         Status = held.Status with
         {
             Revision = store.Revision,

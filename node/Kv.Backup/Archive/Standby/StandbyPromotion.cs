@@ -13,6 +13,8 @@ public sealed class StandbyPromotion(IDisk disk, StandbyDirectory standby, Func<
     private const int OtherFileSystem = 18; // EXDEV
     private const int AuthoritiesLengthMax = 1024;
 
+    public TimeProvider Clock { get; init; } = TimeProvider.System;
+
     /// <summary>Returns what the promotion of a data directory has reported; null if its standby is gone.</summary>
     public static string? FindResult(IDisk disk, string dataDirectory)
     {
@@ -72,8 +74,22 @@ public sealed class StandbyPromotion(IDisk disk, StandbyDirectory standby, Func<
             facts["newSeal"] = Seals.OfPromotion(writer.ClusterId);
         facts["leaseWaitSeconds"] = options.LeaseWaitSeconds;
         string result = facts.ToJsonString();
-        stage.Commit(new RestoreOrigin($"the standby of the cluster {record.Timeline.ClusterId}", Result: result));
+        var origin = new RestoreOrigin($"the standby of the cluster {record.Timeline.ClusterId}", Result: result);
+        stage.Commit(origin with { Link = LinkOf(record) }, writer.ClusterId);
         return result;
+    }
+
+    private DataLink LinkOf(StandbyRecord record)
+    {
+        DataLink? earlier = record.Timeline.Continues;
+        return new DataLink(LinkKind.Promotion, record.Timeline.ClusterId)
+        {
+            Url = record.Archive,
+            Timeline = record.Timeline.Number,
+            Revision = record.Status.Revision,
+            Time = ArchiveTime.Now(Clock),
+            TakenOver = DataLink.Join([.. earlier?.GetRestoredIds() ?? [], .. earlier?.GetTakenOverIds() ?? []]),
+        };
     }
 
     // The result must fit in a container's termination message, which has 4 KiB.

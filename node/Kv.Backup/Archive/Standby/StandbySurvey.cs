@@ -9,6 +9,32 @@ internal sealed class StandbyException(StandbyState state, string message) : IOE
 /// <summary>Answers a standby's questions that need a listing of the archive.</summary>
 internal sealed class StandbySurvey(ArchiveFolder folder, ArchiveContents contents)
 {
+    private readonly DataHistory _history = new(contents);
+
+    public ArchiveContents Contents => contents;
+
+    /// <summary>Returns the state and the problem that a standby reports for the fate of its source.</summary>
+    public static (StandbyState State, string Problem) Describe(SourceFate fate, TimelineRecord held)
+    {
+        string source = $"the source {held.ClusterId}";
+        string present = $"the cluster {fate.ClusterId} in timeline {fate.Timeline}";
+        string wayOn = $"to replace the standby's data with that of timeline {fate.Timeline}, name that timeline";
+        return fate.Kind switch
+        {
+            FateKind.Restored =>
+                (StandbyState.SourceRestored, $"{source} was restored, and goes on as {present}; {wayOn}"),
+            FateKind.Rebuilt =>
+                (StandbyState.SourceRestored, $"{source} was rebuilt, and goes on as {present}; {wayOn}"),
+            FateKind.Replaced => (
+                StandbyState.OtherCluster,
+                $"{source} was replaced by {(fate.ClusterId is { } id ? $"the cluster {id}" : "a promoted standby")}; "
+                + "follow that cluster's archive instead, because promoting this standby would make a second writer"),
+            FateKind.StartedEmpty =>
+                (StandbyState.OtherCluster, $"{source} has stopped, and {present} has begun without its data"),
+            _ => (StandbyState.OtherCluster, $"{source} has stopped, and {present} now writes to its archive"),
+        };
+    }
+
     /// <summary>Chooses the timeline to begin with. It fails instead of guessing between clusters.</summary>
     /// <param name="held">The timeline whose data the standby has, if any.</param>
     public async Task<Timeline> ChooseAsync(int? named, TimelineRecord? held, CancellationToken cancellationToken)
@@ -17,7 +43,7 @@ internal sealed class StandbySurvey(ArchiveFolder folder, ArchiveContents conten
         {
             Timeline chosen = contents.Restorable.FirstOrDefault(each => each.Number == named)
                 ?? throw new StandbyException(StandbyState.NoArchive, $"{folder.Url} has no timeline {named}");
-            return held is null || LineOf(held).Contains(chosen) ? chosen : throw OtherThan(held);
+            return held is null || Continues(chosen, held) ? chosen : throw OtherThan(held);
         }
 
         if (contents.NewestLoss is { } loss)
@@ -27,10 +53,14 @@ internal sealed class StandbySurvey(ArchiveFolder folder, ArchiveContents conten
         {
             StoredObject? mark =
                 await folder.Store.FindAsync(folder.ReplacedKey(end.Record!.ClusterId), cancellationToken);
-            if (mark is null && !contents.IsSuperseded(end))
+            if (mark is null && !_history.IsSuperseded(end))
                 ends.Add(end);
         }
 
+        // A cluster that was reinstalled and restored continues the earlier one, although they are not related.
+        bool IsContinued(Timeline end) => ends.Exists(
+            later => _history.LaterLivesOf(end.Record!).Contains(later.Record) && Continues(later, end.Record!));
+        ends = [.. ends.Where(end => !IsContinued(end))];
         return ends switch
         {
             [var only] => only,
@@ -43,12 +73,15 @@ internal sealed class StandbySurvey(ArchiveFolder folder, ArchiveContents conten
     }
 
     /// <summary>Explains why the next segment was missing or damaged, even after the listing.</summary>
+    /// <param name="fate">What has become of the source, which the standby reports by itself.</param>
     /// <returns>The standby's timeline if its newest base lies beyond the loss; null if the log just ends.</returns>
-    public Timeline? Explain(StandbyRecord held, ArchiveDamagedException? damage)
+    public Timeline? Explain(StandbyRecord held, ArchiveDamagedException? damage, SourceFate? fate)
     {
         Timeline? own = contents.All.FirstOrDefault(each => each.Id == held.Timeline.Id);
         if (own is { Record: not null, Bases: [.., var newest] } && newest.Segment > held.Segment + 1)
             return own;
+        if (fate is not null)
+            return null;
         if (LineOf(held.Timeline) is [.., { Record: { } later }] && later.Number > held.Timeline.Number)
         {
             throw new StandbyException(
@@ -64,7 +97,16 @@ internal sealed class StandbySurvey(ArchiveFolder folder, ArchiveContents conten
         return own is not null ? null : throw (contents.All.Any() ? OtherThan(held.Timeline) : NoArchive());
     }
 
-    private IReadOnlyList<Timeline> LineOf(TimelineRecord record) => contents.RelatedTo(record.ClusterId, record.Owner);
+    /// <summary>Whether a timeline goes on with the data of an earlier one. The earlier cluster must have a timeline in
+    /// this archive, because a standby that holds the only copy of some data must not replace that data.</summary>
+    private bool Continues(Timeline timeline, TimelineRecord earlier)
+    {
+        IReadOnlyList<Timeline> line = LineOf(earlier);
+        Lineage lineage = _history.LineageOf(timeline.Record!);
+        return line.Contains(timeline) || line.Any(each => lineage.Continues(each.Record!.ClusterId));
+    }
+
+    private IReadOnlyList<Timeline> LineOf(TimelineRecord record) => _history.RelatedTo(record.ClusterId, record.Owner);
 
     private StandbyException NoArchive() =>
         new(StandbyState.NoArchive, $"{folder.Url} holds no archive, or only that of a replaced cluster");

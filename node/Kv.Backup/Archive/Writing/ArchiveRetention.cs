@@ -30,9 +30,10 @@ internal sealed class ArchiveRetention(ArchiveFolder folder, ArchiverOptions opt
         CancellationToken cancellationToken)
     {
         TimelineRecord current = progress.Timeline;
+        var history = new DataHistory(contents);
         Timeline[] line =
         [
-            .. contents.RelatedTo(current.ClusterId, contents.OwnerOf(current.ClusterId, options.Owner))
+            .. history.RelatedTo(current.ClusterId, history.OwnerOf(current.ClusterId, options.Owner))
                 .Where(each => each.Record!.Origin == current.Origin && each.Number <= current.Number),
         ];
         _damaged.IntersectWith(line.SelectMany(each => each.Bases).Select(each => each.Name));

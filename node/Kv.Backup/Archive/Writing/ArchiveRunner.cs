@@ -61,6 +61,8 @@ public sealed class ArchiveRunner : IAsyncDisposable
                 Replaced = _marks.IsReplaced,
                 ReplacedBy = _marks.ReplacedBy,
                 Timelines = _timelines.With(progress),
+                EarlierLife = _marks.IsReplaced == true ? null : _timelines.EarlierLifeOf(progress),
+                Promotion = _timelines.PromotionOf(progress),
                 Keys = _timelines.KeysWith(progress),
             };
         }

@@ -50,7 +50,15 @@ public sealed record ArchiveStatus
     /// </summary>
     public IReadOnlyList<TimelineStatus>? Timelines { get; init; }
 
-    /// <summary>For which keys those timelines are encrypted, oldest first.</summary>
+    /// <summary>The timeline with the newest write of an earlier cluster, if this cluster began without that cluster's
+    /// data. It is null for a cluster that a standby has replaced, because the newest writes are then elsewhere.
+    /// </summary>
+    public TimelineStatus? EarlierLife { get; init; }
+
+    /// <summary>The promotion with which this cluster has taken over from another one; null if none is known.</summary>
+    public DataLink? Promotion { get; init; }
+
+    /// <summary>For which keys the listed timelines are encrypted, oldest first.</summary>
     public IReadOnlyList<KeyPeriod>? Keys { get; init; }
 
     public static ArchiveStatus Of(ArchiveProgress? progress) => progress is null ? new() : new()

@@ -93,8 +93,9 @@ public sealed class ArchiveUpkeep(
         {
             TimelineRecord timeline = progress.Timeline;
             ArchiveContents contents = await ArchiveContents.ReadAsync(folder, cancellationToken);
-            string? owner = contents.OwnerOf(timeline.ClusterId, options.Owner);
-            IReadOnlyList<Timeline> line = contents.RelatedTo(timeline.ClusterId, owner);
+            var history = new DataHistory(contents);
+            string? owner = history.OwnerOf(timeline.ClusterId, options.Owner);
+            IReadOnlyList<Timeline> line = history.RelatedTo(timeline.ClusterId, owner);
             if (line is [.., var last] && last.Number > timeline.Number)
             {
                 archiver.Reopen(); // Another archiver has begun it.

@@ -183,7 +183,7 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
         // Hold the whole log: a quorum recovery may have shortened it, and a new timeline needs all entries after its
         // base.
         Volatile.Write(ref _heldIndex, 0);
-        var opener = new TimelineOpener(folder, source, options, async token => (await HoldAsync(token))[0], Begin);
+        var opener = new TimelineOpener(folder, source, options, token => HoldAsync(token), Begin);
         if (await opener.OpenAsync(_deadEnd, cancellationToken) is not { } progress)
             return;
         options.Log($"continuing the timeline {progress.Timeline.Number} after revision {progress.End.Mark.Revision}");

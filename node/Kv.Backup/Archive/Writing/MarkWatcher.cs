@@ -2,9 +2,9 @@ using Kv.Primitives;
 
 namespace Kv.Backup;
 
-/// <summary>Looks for a <see cref="ReplacementMark"/> of the archived cluster, or of one from which it was restored. It
-/// needs no member. A replaced cluster is still archived, because it may have writes that its successor lacks.
-/// </summary>
+/// <summary>Looks for a <see cref="ReplacementMark"/> of the archived cluster, or of one of its earlier
+/// lives. This class needs no member. A replaced cluster is still archived, because it may have writes that its
+/// successor lacks.</summary>
 public sealed class MarkWatcher(ArchiveFolder folder, ArchiverOptions options)
 {
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(10);
@@ -12,7 +12,7 @@ public sealed class MarkWatcher(ArchiveFolder folder, ArchiverOptions options)
     /// <summary>A request that was sent during an outage may never get an answer.</summary>
     private static readonly TimeSpan ReadLimit = TimeSpan.FromSeconds(15);
 
-    private (string ClusterId, IReadOnlyList<string> Earlier)? _ancestry;
+    private Ancestry? _ancestry;
     private volatile Finding? _finding;
     private volatile string? _unmarkedId;
 
@@ -35,7 +35,7 @@ public sealed class MarkWatcher(ArchiveFolder folder, ArchiverOptions options)
             return;
         try
         {
-            Finding found = await LookAsync(clusterId, cancellationToken);
+            Finding found = await LookAsync(clusterId, progress, cancellationToken);
             Publish(found);
             _unmarkedId = found.IsReplaced ? null : clusterId;
         }
@@ -46,7 +46,7 @@ public sealed class MarkWatcher(ArchiveFolder folder, ArchiverOptions options)
         }
     }
 
-    private async Task<Finding> LookAsync(string clusterId, CancellationToken token)
+    private async Task<Finding> LookAsync(string clusterId, ArchiveProgress? progress, CancellationToken token)
     {
         // The cluster's own mark comes first, because listing a large archive takes a while.
         IReadOnlyList<ReplacementMark> own = await ReadAsync(clusterId, token);
@@ -56,35 +56,68 @@ public sealed class MarkWatcher(ArchiveFolder folder, ArchiverOptions options)
         bool isReplaced = own.Count > 0;
         if (isReplaced && IsReplaced != true)
             Publish(new Finding(IsReplaced: true, ReplacedBy: null));
-        IReadOnlyList<string> earlier = await FindEarlierIdsAsync(clusterId, token);
-        foreach (string id in earlier)
+        Ancestry ancestry = await ReadAncestryAsync(clusterId, progress?.Timeline.Id, token);
+        List<ReplacementMark> inherited = await ReadInheritedAsync(ancestry, token);
+        if (inherited.Count > ancestry.MarkCount)
         {
-            foreach (ReplacementMark mark in await ReadAsync(id, token))
-            {
-                isReplaced = true;
-                bool isSuccessor = earlier.Append(clusterId).Contains(mark.ReplacedBy);
-                if (!isSuccessor && IsOfThisOwner(mark) && Stops(mark))
-                    return new Finding(IsReplaced: true, mark.ReplacedBy);
-            }
+            // Before a new mark takes effect, a fresh listing must confirm that its cluster has stopped writing here.
+            _ancestry = null;
+            ancestry = await ReadAncestryAsync(clusterId, progress?.Timeline.Id, token);
+            inherited = await ReadInheritedAsync(ancestry, token);
+            _ancestry = ancestry with { MarkCount = inherited.Count };
         }
 
-        return new Finding(isReplaced, ReplacedBy: null);
+        bool Applies(ReplacementMark mark) => ancestry.Certain.Contains(mark.ClusterId)
+            && !mark.NamesOneOf([clusterId, .. ancestry.EarlierLives]);
+        ReplacementMark? binding = inherited.Find(mark => Applies(mark) && Stops(mark) && IsProven(mark, progress));
+        return new Finding(isReplaced || inherited.Count > 0, binding?.ReplacedBy);
     }
 
     private bool Stops(ReplacementMark mark) => mark.Stops(options.Recipients, options.Formats);
 
-    // The timelines' records are not signed. A forged one could link this cluster to any other that has a valid mark.
-    private bool IsOfThisOwner(ReplacementMark mark) =>
-        options.Recipients is "" || (mark.Owner is not null && mark.Owner == options.Owner);
-
-    private async Task<IReadOnlyList<string>> FindEarlierIdsAsync(string clusterId, CancellationToken token)
+    /// <summary>Whether the mark of another cluster is proven to be that of an earlier life of this cluster. The
+    /// timelines' records are not signed, so a forged record could link this cluster to any cluster with a valid mark.
+    /// If the archive is encrypted, the proof must therefore come from outside those records.</summary>
+    private bool IsProven(ReplacementMark mark, ArchiveProgress? progress)
     {
-        if (_ancestry is { } known && known.ClusterId == clusterId)
-            return known.Earlier;
-        ArchiveContents contents = await ArchiveContents.ReadAsync(folder, token);
-        IReadOnlyList<string> earlier = contents.EarlierIdsOf(clusterId, options.Owner);
-        _ancestry = (clusterId, earlier);
-        return earlier;
+        if (options.Recipients is "" || (mark.Owner is not null && mark.Owner == options.Owner))
+            return true;
+        if (progress?.Origin?.GetRestoredIds().Contains(mark.ClusterId) == true)
+            return true;
+
+        // A cluster that continues the successor's data has at least the revision that the successor has taken over.
+        bool lacksSuccessorsData = progress?.End.Mark.Revision < mark.Revision;
+        return lacksSuccessorsData && mark.IsSignedFor(folder.Url, options.Recipients, options.Formats);
+    }
+
+    /// <summary>Reads the marks of the cluster's earlier lives, except those whose successor the cluster has
+    /// taken over from in turn.</summary>
+    private async Task<List<ReplacementMark>> ReadInheritedAsync(Ancestry ancestry, CancellationToken token)
+    {
+        List<ReplacementMark> marks = [];
+        foreach (string id in ancestry.EarlierLives)
+            marks.AddRange((await ReadAsync(id, token)).Where(mark => !mark.NamesOneOf(ancestry.TakenOver)));
+        return marks;
+    }
+
+    /// <param name="timelineId">The timeline that is being archived; null if none is open yet.</param>
+    private async Task<Ancestry> ReadAncestryAsync(string clusterId, string? timelineId, CancellationToken token)
+    {
+        // The archive is listed again only if the timeline is not the one that the last listing found.
+        if (_ancestry is { } known && known.ClusterId == clusterId && (timelineId ?? known.Timeline) == known.Timeline)
+            return known;
+        var history = new DataHistory(await ArchiveContents.ReadAsync(folder, token));
+        if (history.PresentOf(clusterId, options.Owner) is not { } present)
+            return _ancestry = new Ancestry(clusterId, timelineId, [], [], []);
+
+        Lineage lineage = history.LineageOf(present);
+        string[] earlier = [.. lineage.Lives.Except([clusterId])];
+        return _ancestry = new Ancestry(
+            clusterId,
+            timelineId ?? present.Id,
+            earlier,
+            [.. earlier.Where(id => !history.MayHaveTakenOverFrom(present, id))],
+            lineage.TakenOver);
     }
 
     private async Task<IReadOnlyList<ReplacementMark>> ReadAsync(string clusterId, CancellationToken token)
@@ -119,6 +152,18 @@ public sealed class MarkWatcher(ArchiveFolder folder, ArchiverOptions options)
         }
 
         _finding = found;
+    }
+
+    /// <summary>What a listing of the archive has shown about the clusters before the archived one.</summary>
+    /// <param name="Timeline">The ID of the timeline that the cluster had at the time.</param>
+    /// <param name="Certain">The earlier lives whose mark stops the cluster. The marks of the others only warn,
+    /// because the cluster may have taken over from their successor without a record of that.</param>
+    /// <param name="TakenOver">See <see cref="Lineage.TakenOver"/>.</param>
+    private sealed record Ancestry(
+        string ClusterId, string? Timeline, string[] EarlierLives, string[] Certain, IReadOnlyList<string> TakenOver)
+    {
+        /// <summary>How many marks of earlier lives existed at the time of the listing.</summary>
+        public int MarkCount { get; init; }
     }
 
     private sealed record Finding(bool IsReplaced, string? ReplacedBy);

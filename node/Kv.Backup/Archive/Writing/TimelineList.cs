@@ -24,6 +24,7 @@ public sealed class TimelineList(ArchiveFolder folder)
 
     private volatile IReadOnlyList<TimelineStatus>? _listed;
     private volatile IReadOnlyList<KeyPeriod> _keys = [];
+    private volatile Past? _past;
     private int? _current;
     private int _trimCount;
 
@@ -48,10 +49,25 @@ public sealed class TimelineList(ArchiveFolder folder)
         }
 
         // An archiver that starts usually continues the newest timeline.
-        _current = progress?.Timeline.Number ?? listed.LastOrDefault()?.Timeline;
+        int? current = progress?.Timeline.Number ?? listed.LastOrDefault()?.Timeline;
+        _past = await ReadPastAsync(contents, current, cancellationToken);
+        _current = current;
         _trimCount = trimCount;
         _keys = keys;
         _listed = listed;
+    }
+
+    /// <summary>The timeline with the newest write of an earlier cluster, if the archived cluster began without that
+    /// cluster's data; otherwise null. Thread-safe.</summary>
+    public TimelineStatus? EarlierLifeOf(ArchiveProgress? progress) =>
+        _past is { } past && past.Timeline == progress?.Timeline.Id ? past.EarlierLife : null;
+
+    /// <summary>The latest promotion in the archived cluster's past; null if none is known. Thread-safe.</summary>
+    public DataLink? PromotionOf(ArchiveProgress? progress)
+    {
+        if (progress?.Timeline.Continues is { Kind: LinkKind.Promotion } own)
+            return own;
+        return _past is { } past && past.Timeline == progress?.Timeline.Id ? past.Promotion : null;
     }
 
     /// <summary>The newest periods, oldest first; null if none is known. Thread-safe.</summary>
@@ -80,4 +96,24 @@ public sealed class TimelineList(ArchiveFolder folder)
                 .OrderBy(each => each.Timeline).TakeLast(CountMax),
         ];
     }
+
+    private async Task<Past?> ReadPastAsync(ArchiveContents contents, int? current, CancellationToken token)
+    {
+        if (contents.Restorable.LastOrDefault(each => each.Number == current)?.Record is not { } present)
+            return null;
+        var history = new DataHistory(contents);
+        TimelineStatus? earlierLife = null;
+        int? lacked = history.EmptyStartOf(present)?.Timeline;
+        if (contents.Restorable.FirstOrDefault(each => each.Number == lacked) is { } earlier)
+        {
+            TimelineWindow window = await TimelineWindow.ReadAsync(folder, earlier, token);
+            if (window is { HasWrites: true, Whole: [var oldest, ..] })
+                earlierLife = TimelineStatus.Of(earlier.Record!, oldest, window.End);
+        }
+
+        return new Past(present.Id, earlierLife, history.PromotionOf(present));
+    }
+
+    /// <summary>What the last listing has shown about the past of the timeline with this ID.</summary>
+    private sealed record Past(string Timeline, TimelineStatus? EarlierLife, DataLink? Promotion);
 }

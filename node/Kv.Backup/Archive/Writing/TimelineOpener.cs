@@ -9,14 +9,13 @@ internal sealed record DeadEnd(string Timeline, ulong Last, TimelineCause Cause,
 
 /// <summary>Reads the archive to find the timeline that a cluster continues, and begins one if there is none.
 /// <see cref="LogArchiver"/> describes the protocol.</summary>
-/// <param name="hold">Renews the holds, and returns the leader's response, or another member's if no leader
-/// answers.</param>
+/// <param name="hold">Renews the holds, and returns the members' responses, the leader's first.</param>
 /// <param name="doing">Receives the current activity, such as "reading URL", for the message about a delay.</param>
 internal sealed class TimelineOpener(
     ArchiveFolder folder,
     IArchiveSource source,
     ArchiverOptions options,
-    Func<CancellationToken, Task<HoldResponse>> hold,
+    Func<CancellationToken, Task<IReadOnlyList<HoldResponse>>> hold,
     Action<string> doing)
 {
     private readonly BaseTaker _bases = new(folder, source, options);
@@ -24,11 +23,14 @@ internal sealed class TimelineOpener(
     /// <returns>Null if another archiver has just begun a timeline.</returns>
     public async Task<ArchiveProgress?> OpenAsync(DeadEnd? dead, CancellationToken cancellationToken)
     {
-        string clusterId = $"{(await hold(cancellationToken)).ClusterId:x}";
+        IReadOnlyList<HoldResponse> members = await hold(cancellationToken);
+        string clusterId = $"{members[0].ClusterId:x}";
+        DataLink? origin = members.Select(each => DataLink.TryParse(each.Origin)).FirstOrDefault(each => each != null);
         doing($"reading {folder.Url}");
         ArchiveContents contents = await ArchiveContents.ReadAsync(folder, cancellationToken);
-        string? owner = contents.OwnerOf(clusterId, options.Owner);
-        IReadOnlyList<Timeline> related = contents.RelatedTo(clusterId, owner);
+        var history = new DataHistory(contents);
+        string? owner = history.OwnerOf(clusterId, options.Owner);
+        IReadOnlyList<Timeline> related = history.RelatedTo(clusterId, owner);
         TimelineWindow? last = related.LastOrDefault(each => each.Bases.Count > 0) is { } usable
             ? await TimelineWindow.ReadAsync(folder, usable, cancellationToken)
             : null;
@@ -48,7 +50,8 @@ internal sealed class TimelineOpener(
         {
             if (last.Loss is { } loss)
                 options.Log($"some moments cannot be restored: {loss.Message}");
-            return new ArchiveProgress(parent.Record, last.Whole, last.End with { Watched = WatchedOf(last) });
+            LogEnd end = last.End with { Watched = WatchedOf(last) };
+            return new ArchiveProgress(parent.Record, last.Whole, end) { Origin = origin };
         }
 
         var record = new TimelineRecord(
@@ -61,7 +64,9 @@ internal sealed class TimelineOpener(
             dead?.Cause ?? TimelineCause.NewCluster,
             Began: default)
         { Origin = parent?.Record!.Origin ?? 0 };
-        return await BeginAsync(record, last, dead, cancellationToken);
+        var linker = new TimelineLinker(folder, contents, origin);
+        ArchiveProgress? begun = await BeginAsync(record, linker, last, dead, cancellationToken);
+        return begun is null ? null : begun with { Origin = origin };
     }
 
     // Also considers the bases, because an earlier release, which does not record Watched, may have written the last
@@ -85,12 +90,16 @@ internal sealed class TimelineOpener(
     }
 
     private async Task<ArchiveProgress?> BeginAsync(
-        TimelineRecord record, TimelineWindow? last, DeadEnd? dead, CancellationToken cancellationToken)
+        TimelineRecord record,
+        TimelineLinker linker,
+        TimelineWindow? last,
+        DeadEnd? dead,
+        CancellationToken cancellationToken)
     {
         options.Log($"taking the first base of the timeline {record.Number}");
         doing($"taking the first base of the timeline {record.Number}");
         BaseRecord first = await _bases.TakeAsync(record.Id, record.ParseClusterId(), segment: 1, cancellationToken);
-        long now = ClockCheck.TimeOf((await hold(cancellationToken)).UnixMilliseconds, options.Clock);
+        long now = ClockCheck.TimeOf((await hold(cancellationToken))[0].UnixMilliseconds, options.Clock);
         record = record with { Began = ArchiveTime.ToTime(now) };
         if (record.Parent is { } parent && !HasSameData(first, last, dead))
         {
@@ -98,6 +107,7 @@ internal sealed class TimelineOpener(
             record = record with { Origin = record.Number, Cause = TimelineCause.NewCluster };
         }
 
+        record = record with { Continues = await linker.FindAsync(record, first, cancellationToken) };
         options.Log($"the timeline {record.Number} begins ({record.Cause})");
         first = first with { Of = record, Time = record.Began, Watched = WatchedOf(last) };
         await _bases.RecordAsync(first, cancellationToken);

@@ -37,7 +37,7 @@ public static class BackupReader
         }
         catch (CommandFailedException fault) when (IsAboutContent(fault) && ofTime is not null)
         {
-            throw new CommandFailedException($"{fault.Message.TrimEnd('.')}. {ofTime}");
+            throw new CommandFailedException($"{fault.Message.TrimEnd('.')}. {ofTime}") { Reason = fault.Reason };
         }
     }
 

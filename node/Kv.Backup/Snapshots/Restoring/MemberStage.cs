@@ -59,9 +59,10 @@ internal sealed class MemberStage(IDisk disk, RestoreOptions options, string fol
             DiskSpaceCheck.Require(freeBytesAt(Log), LogBytes, Log);
     }
 
-    public void Commit(RestoreOrigin? origin)
+    /// <param name="clusterId">The ID of the new cluster, which is recorded with the origin.</param>
+    public void Commit(RestoreOrigin? origin, ulong clusterId)
     {
-        origin?.Save(disk, _data.OriginFile, options.BumpRevision);
+        origin?.Save(disk, _data.OriginFile, options.BumpRevision, clusterId);
         foreach (string directory in new[] { Log, Snapshots, _data.Root })
             disk.SyncDirectory(directory);
 

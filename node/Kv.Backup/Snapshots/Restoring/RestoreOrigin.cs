@@ -14,22 +14,24 @@ public sealed record RestoreOrigin(string Name, string Sha256 = "", string? Resu
 
     private const int BytesMax = 16 << 10;
 
+    /// <summary>Which cluster's data was restored; null if that is not known.</summary>
+    public DataLink? Link { get; init; }
+
     /// <returns>Null if the result is not known.</returns>
-    public static string? FindResult(IDisk disk, string dataDirectory)
+    public static string? FindResult(IDisk disk, string dataDirectory) =>
+        Read(disk, dataDirectory)?["result"]?.ToString();
+
+    /// <summary>Returns the <see cref="DataLink"/> of a member's cluster as JSON, or an empty string if the member's
+    /// data directory records none.</summary>
+    /// <param name="clusterId">The member's cluster. The file may be left from another cluster.</param>
+    public static string FindLink(IDisk disk, string dataDirectory, ulong clusterId)
     {
-        try
-        {
-            using IFile file = disk.Open(Path.Combine(dataDirectory, FileName), FileAccessMode.Read);
-            byte[] text = new byte[BytesMax];
-            return (JsonNode.Parse(text.AsSpan(0, file.Read(0, text))) as JsonObject)?["result"]?.ToString();
-        }
-        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or JsonException)
-        {
-            return null; // A member's start must not depend on this file.
-        }
+        JsonObject? origin = Read(disk, dataDirectory);
+        return origin?["clusterId"]?.ToString() == $"{clusterId:x}" ? origin!["continues"]?.ToJsonString() ?? "" : "";
     }
 
-    internal void Save(IDisk disk, string path, long bumpRevision)
+    /// <param name="clusterId">The ID of the new cluster.</param>
+    internal void Save(IDisk disk, string path, long bumpRevision, ulong clusterId)
     {
         var text = new JsonObject
         {
@@ -39,8 +41,24 @@ public sealed record RestoreOrigin(string Name, string Sha256 = "", string? Resu
         };
         if (Result is not null)
             text["result"] = Result;
+        if (Link is not null)
+            (text["clusterId"], text["continues"]) = ($"{clusterId:x}", JsonNode.Parse(Link.ToJson()));
         using IFile file = disk.Open(path, FileAccessMode.Create);
         file.Write(0, Encoding.UTF8.GetBytes(text.ToJsonString() + "\n"));
         file.Sync();
+    }
+
+    private static JsonObject? Read(IDisk disk, string dataDirectory)
+    {
+        try
+        {
+            using IFile file = disk.Open(Path.Combine(dataDirectory, FileName), FileAccessMode.Read);
+            byte[] text = new byte[BytesMax];
+            return JsonNode.Parse(text.AsSpan(0, file.Read(0, text))) as JsonObject;
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or JsonException)
+        {
+            return null; // A member's start must not depend on this file.
+        }
     }
 }

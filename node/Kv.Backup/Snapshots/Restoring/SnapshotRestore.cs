@@ -54,7 +54,8 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
                     $"{source.Name} is not the requested snapshot: its sha256 is {sha256}, expected {source.Sha256}");
             }
 
-            return new ReplayedFile(SkippedRevisions: 0, Source: null) { Origin = new(source.Name, pagesHash) };
+            var origin = new RestoreOrigin(source.Name, pagesHash) { Link = source.Link };
+            return new ReplayedFile(SkippedRevisions: 0, Source: null) { Origin = origin };
         });
 
     /// <summary>Restores a database that the caller writes.</summary>
@@ -66,8 +67,9 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
         {
             stage.Begin(_data.InnerStandby);
             ReplayedFile file = await write(stage.PageFile);
-            new MemberWriter(disk, options, stage, Warnings).Write(file);
-            stage.Commit(file.Origin);
+            var writer = new MemberWriter(disk, options, stage, Warnings);
+            writer.Write(file);
+            stage.Commit(file.Origin, writer.ClusterId);
         }
         catch
         {

@@ -1,0 +1,163 @@
+namespace Kv.Backup;
+
+/// <summary>Answers the questions about the history of an archive's data: which timelines belong together, what came
+/// before a timeline, and what has become of a cluster. The archiver, the standby, restores and the writer of a
+/// <see cref="ReplacementMark"/> all ask this class, and pass its answers on to the operator and the plugin.</summary>
+/// <remarks>Two things tie timelines together. Timelines with the same cluster ID or owner are <i>related</i>, which
+/// every release records. Since 10.6.0, a timeline also has a <see cref="DataLink"/>, which reaches across a reinstall
+/// and across sites. A timeline without a link has an unknown origin, which is not the same as having none.</remarks>
+public sealed class DataHistory(ArchiveContents contents)
+{
+    /// <summary>The last files of a lost cluster may be stored a little after its successor's first ones. A cluster
+    /// that goes on writing for longer than this runs beside the other one, and is not its earlier life.</summary>
+    private static readonly TimeSpan OverlapMax = TimeSpan.FromMinutes(10);
+
+    /// <summary>The records of all timelines, oldest first.</summary>
+    private readonly TimelineRecord[] _records =
+        [.. contents.All.Select(each => each.Record).OfType<TimelineRecord>().OrderBy(each => each.Number)];
+
+    /// <summary>The timelines that share the cluster's ID or its owner, directly or through others, oldest first.
+    /// </summary>
+    public IReadOnlyList<Timeline> RelatedTo(string clusterId, string? owner)
+    {
+        List<Timeline> related = [.. contents.All.Where(each => each.Record?.IsRelatedTo(clusterId, owner) == true)];
+        for (int at = 0; at < related.Count; at++)
+        {
+            TimelineRecord known = related[at].Record!;
+            IEnumerable<Timeline> neighbors =
+                contents.All.Where(each => each.Record?.IsRelatedTo(known.ClusterId, known.Owner) == true);
+            related.AddRange([.. neighbors.Except(related)]);
+        }
+
+        return [.. related.OrderBy(each => each.Number)];
+    }
+
+    /// <summary>Whether a standby has replaced the timeline's cluster or a related one, and an unrelated cluster has
+    /// been archived here since. That happens when a replaced site becomes a standby, and is promoted.</summary>
+    public bool IsSuperseded(Timeline timeline)
+    {
+        if (!contents.HasMarks || contents.Restorable is not [.., var newest] || newest.Number <= timeline.Number)
+            return false;
+        IReadOnlyList<Timeline> line = RelatedTo(timeline.Record!.ClusterId, timeline.Record.Owner);
+        return !line.Contains(newest) && line.Any(each => contents.ListsMarkOf(each.Record!.ClusterId));
+    }
+
+    /// <summary>The owner under which a cluster is archived. An operator that has lost its status may pass the owner
+    /// of a superseded cluster again. That must not make the two clusters related.</summary>
+    /// <param name="given">The value of --owner.</param>
+    public string? OwnerOf(string clusterId, string? given)
+    {
+        IReadOnlyList<Timeline> own = RelatedTo(clusterId, owner: null);
+        return RelatedTo(clusterId, given).Except(own).Any(IsSuperseded)
+            ? (own.Count > 0 ? own[^1] : contents.Restorable[^1]).Record!.Owner
+            : given;
+    }
+
+    /// <summary>Returns the cluster's newest timeline. If the cluster has no timeline yet, its owner tells which one
+    /// it is going to continue.</summary>
+    /// <returns>Null if the archive knows neither the cluster nor its owner.</returns>
+    public TimelineRecord? PresentOf(string clusterId, string? owner)
+    {
+        if (_records.LastOrDefault(each => each.ClusterId == clusterId) is { } own)
+            return own;
+        return RelatedTo(clusterId, OwnerOf(clusterId, owner)) is [.., var parent] ? parent.Record : null;
+    }
+
+    /// <summary>Returns the clusters that came before a timeline.</summary>
+    public Lineage LineageOf(TimelineRecord timeline)
+    {
+        TimelineRecord[] inSamePlace = [.. Walk(timeline, followsData: false)];
+        TimelineRecord[] withSameData = [.. Walk(timeline, followsData: true)];
+        string[] takenOver = [.. inSamePlace.SelectMany(each => each.Continues?.GetTakenOverIds() ?? []).Distinct()];
+        IEnumerable<string> lives = inSamePlace.SelectMany(RestoredIdsOf).Distinct()
+            .Where(id => id == timeline.ClusterId || (!takenOver.Contains(id) && !RunsBeside(id, timeline)));
+        return new Lineage([.. lives], [.. withSameData.SelectMany(RestoredIdsOf).Distinct()], takenOver);
+    }
+
+    /// <summary>Returns the timelines, oldest first, in which a cluster has gone on after the given timeline: after a
+    /// gap, a restore, a rebuild or a reinstall. A cluster that was promoted back from another site is not among
+    /// them.</summary>
+    public IReadOnlyList<TimelineRecord> LaterLivesOf(TimelineRecord timeline)
+    {
+        IReadOnlyList<Timeline> related = RelatedTo(timeline.ClusterId, timeline.Owner);
+        bool IsLaterLife(TimelineRecord later)
+        {
+            Lineage lineage = LineageOf(later);
+            bool isRelated = related.Any(each => each.Id == later.Id);
+            return !lineage.TakenOver.Contains(timeline.ClusterId)
+                && (isRelated || related.Any(each => lineage.Lives.Contains(each.Record!.ClusterId)));
+        }
+
+        return [.. _records.Where(each => each.Number > timeline.Number).Where(IsLaterLife)];
+    }
+
+    /// <summary>Returns the link to the earlier cluster whose writes a timeline lacks because its data began empty.
+    /// </summary>
+    /// <returns>Null if the data did not begin empty after another cluster, or if that is not known.</returns>
+    public DataLink? EmptyStartOf(TimelineRecord timeline) => Walk(timeline, followsData: true)
+        .Select(each => each.Continues).FirstOrDefault(link => link?.Kind == LinkKind.Empty);
+
+    /// <summary>Returns the link of the latest promotion in the place where a timeline's cluster serves.</summary>
+    /// <returns>Null if there was no promotion, or if that is not known.</returns>
+    public DataLink? PromotionOf(TimelineRecord timeline) => Walk(timeline, followsData: false)
+        .Select(each => each.Continues).FirstOrDefault(link => link?.Kind == LinkKind.Promotion);
+
+    /// <summary>Whether a timeline's cluster may have come from a promotion that took place after the earlier cluster
+    /// was replaced. That is so if one of its lives began later without any record of its origin, as it does under an
+    /// earlier release. The notice that the earlier cluster was replaced may then be out of date.</summary>
+    public bool MayHaveTakenOverFrom(TimelineRecord timeline, string earlierId)
+    {
+        int last = _records.LastOrDefault(each => each.ClusterId == earlierId)?.Number ?? 0;
+        return Walk(timeline, followsData: false)
+            .Any(each => each is { Parent: null, Continues: null } && each.Number > last && last > 0);
+    }
+
+    private static IEnumerable<string> RestoredIdsOf(TimelineRecord timeline) =>
+        [timeline.ClusterId, .. timeline.Continues?.GetRestoredIds() ?? []];
+
+    /// <summary>Returns a timeline and all timelines before it, newest first. The walk ends at a promotion, because
+    /// the cluster before a promotion has served in another place.</summary>
+    /// <param name="followsData">True to follow only the way that the data has taken. False to also include the
+    /// clusters whose place the timeline's cluster has taken without their data.</param>
+    private IEnumerable<TimelineRecord> Walk(TimelineRecord timeline, bool followsData)
+    {
+        SortedDictionary<int, TimelineRecord> pending = new() { [timeline.Number] = timeline };
+        while (pending.Count > 0)
+        {
+            (int number, TimelineRecord at) = pending.Last();
+            pending.Remove(number);
+            yield return at;
+            foreach (TimelineRecord earlier in PredecessorsOf(at, followsData).OfType<TimelineRecord>())
+                pending[earlier.Number] = earlier;
+        }
+    }
+
+    /// <summary>Returns the timelines directly before the given one. An element is null if the archive lacks it.
+    /// </summary>
+    private TimelineRecord?[] PredecessorsOf(TimelineRecord timeline, bool followsData)
+    {
+        TimelineRecord[] older = [.. _records.TakeWhile(each => each.Number < timeline.Number)];
+        TimelineRecord? parent = Array.Find(older, each => each.Number == timeline.Parent);
+        if (timeline.Continues is not { } link)
+            return followsData && parent?.Origin != timeline.Origin ? [] : [parent];
+        if (link.Kind == LinkKind.Promotion)
+            return parent?.ClusterId == timeline.ClusterId ? [parent] : [];
+
+        TimelineRecord[] ofLink = [.. older.Where(each => each.ClusterId == link.ClusterId)];
+        TimelineRecord? linked = Array.Find(ofLink, each => each.Number == link.Timeline) ?? ofLink.LastOrDefault();
+        if (!followsData)
+            return [parent, linked];
+        return link.Kind == LinkKind.Empty ? [] : [linked];
+    }
+
+    /// <summary>Whether an unrelated cluster has gone on writing to the archive after a timeline's cluster began. Two
+    /// clusters that share a folder by mistake must not be taken for two lives of one cluster.</summary>
+    private bool RunsBeside(string clusterId, TimelineRecord timeline)
+    {
+        IReadOnlyList<Timeline> own = RelatedTo(timeline.ClusterId, timeline.Owner);
+        if (own.Any(each => each.Record!.ClusterId == clusterId))
+            return false;
+        IEnumerable<Timeline> other = contents.All.Where(each => each.Record?.ClusterId == clusterId);
+        return other.Max(each => each.LastWritten) - own.Min(each => each.FirstWritten) > OverlapMax;
+    }
+}

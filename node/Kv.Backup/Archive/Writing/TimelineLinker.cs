@@ -1,0 +1,68 @@
+namespace Kv.Backup;
+
+/// <summary>Works out the <see cref="DataLink"/> of a timeline that is about to begin.</summary>
+/// <param name="origin">What a member's data directory says about the cluster's origin; null if no member knows.
+/// </param>
+internal sealed class TimelineLinker(ArchiveFolder folder, ArchiveContents contents, DataLink? origin)
+{
+    private readonly DataHistory _history = new(contents);
+
+    /// <param name="record">The new timeline, whose cause is final.</param>
+    /// <param name="first">The new timeline's first base.</param>
+    /// <returns>Null if it is not known where the data came from.</returns>
+    public async Task<DataLink?> FindAsync(TimelineRecord record, BaseRecord first, CancellationToken token)
+    {
+        TimelineRecord[] own =
+        [
+            .. contents.Restorable.Select(each => each.Record!).Where(each => each.ClusterId == record.ClusterId),
+        ];
+
+        // A member keeps reporting its origin for good, so the origin is news only until a timeline has recorded it.
+        // Without Kubernetes, a restored cluster may have the ID of an earlier one.
+        if (origin is not null && !own.Any(each => each.Continues == origin))
+            return origin;
+        if (own.Length == 0 || record.Origin == record.Number)
+            return await FindEmptyStartAsync(record, first, token);
+
+        TimelineRecord previous = own[^1];
+        bool isAfterGap = record.Cause is TimelineCause.Gap or TimelineCause.Damage;
+        return isAfterGap ? previous.Continues : RebuildOf(previous);
+    }
+
+    // The surviving member may have been behind the archive or ahead of it, so the revision is not known.
+    private DataLink RebuildOf(TimelineRecord previous)
+    {
+        Lineage lineage = _history.LineageOf(previous);
+        return new DataLink(LinkKind.Rebuild, previous.ClusterId)
+        {
+            Url = folder.Url,
+            Timeline = previous.Number,
+            RestoredFrom = DataLink.Join(lineage.RestoredFrom.Skip(1)),
+            TakenOver = DataLink.Join(lineage.TakenOver),
+        };
+    }
+
+    /// <summary>Returns a link to the cluster that wrote here before, if the new cluster certainly lacks its data. A
+    /// member that reports no origin does not prove that, because the member that was restored may be gone.</summary>
+    private async Task<DataLink?> FindEmptyStartAsync(TimelineRecord record, BaseRecord first, CancellationToken token)
+    {
+        if (contents.Restorable is not [.., var newest])
+            return null;
+        TimelineWindow window = await TimelineWindow.ReadAsync(folder, newest, token);
+        DataLink link = new(LinkKind.Empty, newest.Record!.ClusterId)
+        {
+            Url = folder.Url,
+            Timeline = newest.Number,
+            Revision = window.Until.Revision,
+        };
+
+        // If the cluster before this one was empty too, the writes that matter are those of the one before that.
+        if (!window.HasWrites)
+            link = _history.EmptyStartOf(newest.Record) ?? link;
+
+        // An entry adds one revision at most, so only a restored or promoted cluster has more revisions than entries.
+        bool mayBeRestored = (ulong)first.Revision > first.Index;
+        bool isKnownEmpty = record.Origin == record.Number || (!mayBeRestored && first.Revision < link.Revision);
+        return isKnownEmpty ? link : null;
+    }
+}
