@@ -14,7 +14,7 @@ build() { dotnet build "$1" -c Release -v q --nologo; }
 
 build KvOperator.sln
 rewrite Kv.Node.Tests 'FlagTableTests.*'
-for methods in CRD_files_are_up_to_date 'ApiReferenceTests.*' 'GoldenTests.*'; do
+for methods in CRD_files_are_up_to_date 'ApiReferenceTests.*' Every_figure_equals_its_constant 'GoldenTests.*'; do
     rewrite Kv.Operator.Tests "$methods"
 done
 command -v helm > /dev/null || PATH=$(bash tests/tools/get-kubectl.sh):$PATH
