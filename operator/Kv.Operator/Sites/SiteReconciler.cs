@@ -171,9 +171,11 @@ public sealed class SiteReconciler(
                 return;
             }
 
-            // The standby has no volume. The new volume is created only once the status has no revision, because the
-            // revision of a deleted volume must not be taken for the new volume's.
+            // The standby has no volume, so any pod that it still has belongs to a deleted volume, and is stopped.
             await _keeper.StopAsync(layout, token);
+
+            // The standby's new volume is created only after a pass has cleared the revision in status.standby, because
+            // the revision that a deleted volume had reached must not be taken for that of the new, empty volume.
             if (layout.Cluster.Status.Standby is { Revision: null })
                 await _keeper.CreateVolumeAsync(layout, view, token);
         }

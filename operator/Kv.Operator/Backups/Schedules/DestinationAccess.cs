@@ -135,4 +135,5 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
 /// <param name="Hash">The hash of all settings and credentials on which the result depends.</param>
 /// <param name="Attempt">A hash that changes with those settings, and also with each failed snapshot. The test runs
 /// again when this hash changes.</param>
+/// <param name="Step">The condition that reports the test, and when to look at the test's Job again.</param>
 internal sealed record AccessTest(DestinationState Target, string Hash, string Attempt, FolderStep Step);
