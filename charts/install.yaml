@@ -2400,7 +2400,7 @@ spec:
                     maxLength: 253
                     pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                   setAside:
-                    description: ID of the cluster that gives way to the standby. Its volumes are kept. That is this cluster itself, once it is replaced or hibernated, or a deleted cluster of this name.
+                    description: ID of the cluster that gives way to the standby. Its volumes are kept. That is this cluster itself, once it is replaced or hibernated, or a deleted cluster of this name. It can also be the source whose data the standby holds, so that the standby begins again on a new volume.
                     type: string
                     minLength: 1
                     maxLength: 16
@@ -2927,6 +2927,33 @@ spec:
                         description: The timeline that has the moment. Unset until the dry run has succeeded.
                         type: integer
                         format: int32
+                  earlierLife:
+                    description: Set if this cluster began empty although the archive holds the writes of an earlier cluster with its name. This is the timeline with the newest of those writes.
+                    type: object
+                    properties:
+                      clusterId:
+                        description: ID of the cluster that wrote it, in hexadecimal.
+                        type: string
+                      from:
+                        description: The first whole second that can be restored. Unset if there is none, or if the identity Secret lacks the key.
+                        type: string
+                        format: date-time
+                      fromRevision:
+                        description: The first revision that can be restored.
+                        type: integer
+                        format: int64
+                      timeline:
+                        description: Number of the timeline.
+                        type: integer
+                        format: int32
+                      until:
+                        description: The last moment that can be restored.
+                        type: string
+                        format: date-time
+                      untilRevision:
+                        description: Revision at that moment.
+                        type: integer
+                        format: int64
                   earlierTimelines:
                     description: The earlier timelines that can be restored, the oldest first.
                     type: array
@@ -2999,6 +3026,24 @@ spec:
                   reportedSettings:
                     description: Hash of the destination, recipients and credentials with which the archiver last reported.
                     type: string
+                  takenOverFrom:
+                    description: The cluster that this one has replaced when it was promoted. Unset if there is none, or if an earlier release made the promotion.
+                    type: object
+                    properties:
+                      archive:
+                        description: "URL of that cluster's archive, which has the moments before the promotion."
+                        type: string
+                      clusterId:
+                        description: ID of the replaced cluster, in hexadecimal.
+                        type: string
+                      revision:
+                        description: The last revision of the replaced cluster that this cluster has taken over.
+                        type: integer
+                        format: int64
+                      timeline:
+                        description: The timeline of that archive that this cluster continues.
+                        type: integer
+                        format: int32
                   timeline:
                     description: Number of the timeline that is being archived. Earlier timelines may reach further back.
                     type: integer
@@ -4071,7 +4116,7 @@ spec:
                     description: "In a switchover, the value for the source's annotation kvoperator.io/seal."
                     type: string
                   summary:
-                    description: The plan in words.
+                    description: "The plan in words: a list of the result, what is lost, what is kept, and what happens next."
                     type: string
                   timeline:
                     description: The timeline of the archive that has the moment.

@@ -91,7 +91,7 @@ public sealed class KvRestorePlan : ApiModel
     [Description("Time after which the plan can no longer be confirmed.")]
     public DateTime? ExpiresAt { get; set; }
 
-    [Description("The plan in words.")]
+    [Description("The plan in words: a list of the result, what is lost, what is kept, and what happens next.")]
     public string? Summary { get; set; }
 
     [Description("Revision of the restored data. All later writes are discarded. Unset if it is not known.")]

@@ -25,6 +25,9 @@ internal sealed class SimulatedArchive : IArchiverClient
     /// <summary>The last revision that the archiver has stored.</summary>
     public long Revision { get; set; } = 41;
 
+    /// <summary>Changes each report before the operator gets it.</summary>
+    public Func<ArchiverReport, ArchiverReport> Reports { get; set; } = report => report;
+
     public SnapshotHarness Jobs => _jobs;
 
     public IEnumerable<V1Job> Ran => _jobs.Ran;
@@ -44,7 +47,7 @@ internal sealed class SimulatedArchive : IArchiverClient
     }
 
     public Task<ArchiverReport?> AskAsync(string address, CancellationToken cancellationToken) =>
-        Task.FromResult<ArchiverReport?>(new ArchiverReport
+        Task.FromResult<ArchiverReport?>(Reports(new ArchiverReport
         {
             Timeline = 1,
             ClusterId = _world.Cluster!.Status.ClusterId,
@@ -53,5 +56,5 @@ internal sealed class SimulatedArchive : IArchiverClient
             UntilRevision = Revision,
             Replaced = IsReplaced,
             ReplacedBy = ReplacedBy,
-        });
+        }));
 }

@@ -289,7 +289,7 @@ spec:
                     description: "In a switchover, the value for the source's annotation kvoperator.io/seal."
                     type: string
                   summary:
-                    description: The plan in words.
+                    description: "The plan in words: a list of the result, what is lost, what is kept, and what happens next."
                     type: string
                   timeline:
                     description: The timeline of the archive that has the moment.

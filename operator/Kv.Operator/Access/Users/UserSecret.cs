@@ -71,6 +71,21 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
         }
     }
 
+    /// <summary>Whether a Secret with the name that the KvUser wants exists, and belongs to something else. The result
+    /// is false if the operator may not read that Secret.</summary>
+    public static async Task<bool> IsTakenAsync(IKubernetesClient client, V1KvUser user, CancellationToken token)
+    {
+        try
+        {
+            V1Secret? found = await client.GetAsync<V1Secret>(NameOf(user), NamespaceOf(user), token);
+            return found is not null && !BelongsTo(found, user);
+        }
+        catch (KubernetesException exception) when (exception.IsRefusal)
+        {
+            return false;
+        }
+    }
+
     /// <summary>Creates or updates the KvUser's Secret, and renews the password or certificate if that is
     /// due.</summary>
     /// <returns>The password, if any; whether it is new; whether the Secret had one before; and when the credentials

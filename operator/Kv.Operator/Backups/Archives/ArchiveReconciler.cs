@@ -179,6 +179,7 @@ public sealed class ArchiveReconciler(
         KvArchiveStatus status = CopyStoredStatus(cluster, report, keys);
         status = ApplyReportedRange(status, keys.Narrow(writerReport));
         RecordSourceNotice(cluster, status, writerReport);
+        RecordPast(status, writerReport);
         Assessment assessment = Assess(cluster, report, kept.Problem, status.Until);
         if (assessment.IsTrue)
             assessment = RefineReady(assessment.Message, status, keys, report?.RetentionStall);
@@ -348,7 +349,38 @@ public sealed class ArchiveReconciler(
             return;
         status.Replaced = isReplaced ? true : null;
         status.ReplacedAt = isReplaced ? status.ReplacedAt ?? clock.GetUtcNow().UtcDateTime : null;
-        status.ReplacedBy = report.ReplacedBy;
+
+        // An archiver that has restarted may need a running member to confirm the successor again, but the members of a
+        // replaced cluster are stopped. So a known successor stays for as long as the archive holds a notice.
+        status.ReplacedBy = isReplaced ? report.ReplacedBy ?? status.ReplacedBy : null;
+    }
+
+    /// <summary>Records in the status what the archive says about the clusters that came before this one.</summary>
+    private static void RecordPast(KvArchiveStatus status, ArchiverReport? report)
+    {
+        // The archiver knows the past only once it has opened its timeline and has listed the archive.
+        if (report is not { Timeline: not null, Timelines: not null })
+            return;
+        status.EarlierLife = report.EarlierLife is not { } earlier ? null : new KvTimelineStatus
+        {
+            Timeline = earlier.Timeline,
+            ClusterId = earlier.ClusterId,
+            Until = earlier.Until is { } until ? Floor(until) : null,
+            UntilRevision = earlier.UntilRevision,
+        };
+
+        // The promotion stays in the status after retention has deleted the timeline that recorded it, because the
+        // replaced cluster's archive may still have the moments before it.
+        if (report.Promotion is { } promotion)
+        {
+            status.TakenOverFrom = new KvPredecessorStatus
+            {
+                ClusterId = promotion.ClusterId,
+                Archive = promotion.Url,
+                Timeline = promotion.Timeline,
+                Revision = promotion.Revision,
+            };
+        }
     }
 
     /// <summary>Assesses whether the archive of the cluster's log keeps up with the cluster, for the condition

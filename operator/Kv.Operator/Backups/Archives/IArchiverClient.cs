@@ -68,10 +68,23 @@ public sealed record ArchiverReport
     /// was not signed with the archive's key.</summary>
     public string? ReplacedBy { get; init; }
 
+    /// <summary>The timeline with the newest write of an earlier cluster, if this cluster began without that cluster's
+    /// data; otherwise null.</summary>
+    public KvTimelineStatus? EarlierLife { get; init; }
+
+    /// <summary>The promotion with which this cluster has taken over from another one; null if the archive records
+    /// none.</summary>
+    public ReportedPromotion? Promotion { get; init; }
+
     /// <summary>Whether the archiver archives this cluster's log, and reports no problem.</summary>
     public bool IsWell(V1KvCluster cluster) => ClusterId == cluster.Status.ClusterId &&
         this is { Until: not null, Problem: null, UpkeepProblem: null, ClockProblem: null };
 }
+
+/// <summary>The cluster that a promoted standby has replaced, as the standby's own archive records it.</summary>
+/// <param name="Url">The replaced cluster's archive.</param>
+/// <param name="Revision">The last revision that the standby had replayed from that archive.</param>
+public sealed record ReportedPromotion(string? ClusterId, string? Url, int? Timeline, long? Revision);
 
 /// <summary>A part of an archive's timeline whose files are all encrypted for the same keys.</summary>
 /// <param name="Recipients">The public keys. The list is empty for unencrypted files, and if the snapshot that begins

@@ -22,6 +22,7 @@ internal static class PromotionSteps
     public const string MemberUntried = Reasons.MemberUntried;
     public const string ArchiveUntried = Reasons.ArchiveUntried;
 
+    public const string CanBePromoted = "The standby can be promoted.";
     public const string TrialsBegin = "The site is tried again for the switchover. The source does not change yet.";
 
     private const string NotReady = "The standby is not ready for a switchover.";
@@ -90,31 +91,16 @@ internal static class PromotionSteps
 
         // The basis is the state of the cluster for which the plan is valid.
         KvRestoreBasis basis = RestoreAdmission.BasisOf(context, member, standby.Revision, standby.AsOf);
-        string promotableMessage = StateOf(context).PromotabilityMessage;
-
-        // Only a switchover has a seal ID. It loses no write, so the revision need not be raised.
         if (SealRequest.IdOf(context.Restore) is { } seal)
         {
             basis.NewRevision = null;
-            RestoreStep step = RestorePlans.Offer(
-                context,
-                $"The cluster {standby.SourceId} will stop all changes. The standby takes over once it matches that " +
-                $"seal, with all revisions, leases and users. {DescribeStart(context.Layout)} {promotableMessage}",
-                revision: null,
-                basis);
+            RestoreStep step = RestorePlans.Offer(context, OfSwitchover(context, standby), revision: null, basis);
             long expiry = (context.View.Now + RestoreChecks.PlanLife).ToUnixTimeSeconds();
             step.Plan!.SealRequest = new SealRequest(standby.SourceId!, seal, expiry).ToString();
             return step;
         }
 
-        string risk = DescribeRisk(context);
-        return RestorePlans.Offer(
-            context,
-            $"The standby has the cluster {standby.SourceId} at least up to revision {standby.Revision}" +
-            $"{(standby.AsOf is { } time ? $", as of {time:u}" : "")}. {risk.TrimEnd()} " +
-            $"{StateOf(context).FollowingMessage} {promotableMessage}",
-            standby.Revision,
-            basis);
+        return RestorePlans.Offer(context, WithoutSeal(context, standby), standby.Revision, basis);
     }
 
     /// <summary>Returns the next step of a standby's promotion whose plan is confirmed and still valid. The step
@@ -167,30 +153,59 @@ internal static class PromotionSteps
         return areTrialsPending && (age is null || age < TrialsMax);
     }
 
-    /// <summary>Returns the warning in the plan of a standby's promotion that is a drill or is forced. Neither kind
-    /// first stops the writes of the cluster that the standby follows.</summary>
-    private static string DescribeRisk(RestoreContext context)
+    /// <summary>Summarizes a switchover, in which the source cluster stops its writes before the standby takes over.
+    /// </summary>
+    private static PlanSummary OfSwitchover(RestoreContext context, KvStandbyStatus standby)
     {
-        if (context.From.Standby!.Mode == PromotionMode.Drill)
+        ClusterLayout layout = context.Layout;
+        string start = layout.Spec.Replicas > 1 ? "The standby takes writes once a second member votes. " : "";
+        return new PlanSummary(
+            $"The cluster {standby.SourceId} will stop all changes. The standby takes over once it has the same data.",
+            "Nothing. Writes pause until the standby has taken over.",
+            "All revisions, leases and users, and the source's volumes and backups.")
         {
-            return
-                "This is a drill, which leaves the source alone. This cluster stops following it for good, so use a " +
-                "second standby. Keep the source's clients away from it.";
-        }
-
-        return "Later writes that it has not replayed will be lost, even acknowledged ones, and their locks can be " +
-            "granted again. The source stops only once it reads the mark in its archive, so keep clients away " +
-            "from it. " +
-            (StateOf(context).IsFollowing ? "It may still be running: prefer a switchover." : "");
+            Warnings = [StateOf(context).Reservations],
+            Next =
+            [
+                $"{start}Clients must then move to it. Their leases wait {layout.LeaseWaitSeconds} s for them " +
+                "(spec.standby.leaseWaitSeconds).",
+            ],
+        };
     }
 
-    /// <summary>Returns the sentences of a switchover's plan that say when the promoted standby site takes writes, and
-    /// how long leases wait for their clients to move there.</summary>
-    private static string DescribeStart(ClusterLayout layout)
+    /// <summary>Summarizes a drill or a forced promotion. Neither first stops the writes of the cluster that the
+    /// standby follows.</summary>
+    private static PlanSummary WithoutSeal(RestoreContext context, KvStandbyStatus standby)
     {
-        string start = layout.Spec.Replicas > 1 ? "It takes writes once a second member votes. " : "";
-        return $"{start}Clients must then move to it. Their leases wait {layout.LeaseWaitSeconds} s for them " +
-            "(spec.standby.leaseWaitSeconds).";
+        StoredStandby state = StateOf(context);
+        string asOf = standby.AsOf is { } time ? $", as of {time:u}" : "";
+        string result = $"The standby has the cluster {standby.SourceId} at least up to revision {standby.Revision}" +
+            $"{asOf}, and will serve that data.";
+        if (context.From.Standby!.Mode == PromotionMode.Drill)
+        {
+            return new PlanSummary(result, "Nothing.", "The source. This is a drill, which leaves the source alone.")
+            {
+                Warnings = [state.IsFollowing ? null : state.FollowingMessage, state.Reservations],
+                Next =
+                [
+                    "This cluster stops following the source for good, so use a second standby.",
+                    "Keep the source's clients away from this cluster.",
+                ],
+            };
+        }
+
+        string aboutSource = state.IsFollowing
+            ? "The source may still be running: prefer a switchover."
+            : state.FollowingMessage;
+        return new PlanSummary(
+            result,
+            "Later writes that the standby has not replayed will be lost, even acknowledged ones, and their locks " +
+            "can be granted again.",
+            "The source's volumes and backups.")
+        {
+            Warnings = [aboutSource, state.Reservations],
+            Next = ["The source stops only once it reads the mark in its archive, so keep clients away from it."],
+        };
     }
 
     private static StoredStandby StateOf(RestoreContext context) => StoredStandby.Read(context.Layout.Cluster);

@@ -141,7 +141,8 @@ internal sealed class RecoverAnnotation(IKubernetesClient client, ISnapshotEvent
             Request = request.Text,
             Timeline = plan.Timeline,
             Revision = plan.Revision,
-            Message = plan.Summary + (request.IsDryRun ? $" To carry it out, add confirm={cluster.ClusterId}." : ""),
+            Message = PlanSummary.Flatten(plan.Summary) +
+                (request.IsDryRun ? $" To carry it out, add confirm={cluster.ClusterId}." : ""),
         };
     }
 

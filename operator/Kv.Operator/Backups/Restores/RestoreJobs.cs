@@ -1,5 +1,6 @@
 using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Operator.Api;
 using Kv.Operator.Backups.Archives;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Resources;
@@ -64,6 +65,23 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
 
     /// <summary>Builds the Job that reports what a stopped member's volume holds, so that a restore from old volumes
     /// can choose the volume with the most recent log.</summary>
+    /// <summary>Builds the Job that restores a moment from before the cluster's promotion onto a future member's
+    /// volume. The Job reads the archive of the cluster that the promotion has replaced.</summary>
+    public static V1Job FillFromReplaced(RestoreContext context, string member, RestoreSource source)
+    {
+        List<string> arguments = VolumePreparation.RestoreArguments(context.Layout, member, source);
+        arguments.Add($"--message-file={ToolPod.MessageFile}");
+        string? serviceAccount = context.Layout.Spec.Standby!.ServiceAccountName;
+        V1Job job = Build(context, member, serviceAccount, arguments, NameOfSecond(context, member));
+        V1PodTemplateSpec pod = job.Spec.Template;
+        V1Container container = pod.Spec!.Containers![0];
+        VolumePreparation.AddSource(pod.Metadata!, pod.Spec, container, context.Layout, source);
+        KvPredecessorStatus? replaced = context.Layout.Cluster.Status.Archive?.TakenOverFrom;
+        var earlier = new EarlierCluster(replaced?.ClusterId, replaced?.Revision);
+        container.Env.Add(new V1EnvVar { Name = EarlierCluster.Variable, Value = $"{earlier}" });
+        return job;
+    }
+
     public static V1Job Inspect(RestoreContext context, string member) => Build(
         context,
         member,
@@ -76,9 +94,26 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
     /// <summary>Reads whether the KvRestore's Job on this member's volume is running, done or failed. A Job whose pod
     /// has not started in time counts as failed.</summary>
     /// <returns>Null if the Job does not exist.</returns>
-    public async Task<JobState?> FindAsync(RestoreContext context, string member, CancellationToken cancellationToken)
+    public Task<JobState?> FindAsync(RestoreContext context, string member, CancellationToken cancellationToken) =>
+        ReadAsync(context, NameOf(context, member), cancellationToken);
+
+    /// <summary>Reads the state of the Job that <see cref="FillFromReplaced"/> builds.</summary>
+    /// <returns>Null if the Job does not exist.</returns>
+    public Task<JobState?> FindFromReplacedAsync(RestoreContext context, string member, CancellationToken token) =>
+        ReadAsync(context, NameOfSecond(context, member), token);
+
+    /// <summary>Deletes the Job that <see cref="Fill"/> has built, so that it makes no further attempt.</summary>
+    public async Task DeleteFirstAsync(RestoreContext context, string member, CancellationToken token)
     {
-        V1Job? job = await client.GetAsync<V1Job>(NameOf(context, member), context.Layout.Namespace, cancellationToken);
+        if (await client.GetAsync<V1Job>(NameOf(context, member), context.Layout.Namespace, token) is { } job)
+            await client.DeleteAsync(job, "Background", token);
+    }
+
+    /// <summary>Finds out whether the KvRestore's Job with this name is still running, has succeeded, or has failed or
+    /// is stuck for good.</summary>
+    private async Task<JobState?> ReadAsync(RestoreContext context, string name, CancellationToken cancellationToken)
+    {
+        V1Job? job = await client.GetAsync<V1Job>(name, context.Layout.Namespace, cancellationToken);
         if (job is null)
             return null;
         if (!job.IsOwnedBy(context.Restore))
@@ -100,8 +135,9 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
         TimeSpan? waited = clock.GetUtcNow().UtcDateTime - (result.AttemptSince ?? job.CreationTimestamp());
         bool isStuck = result.Problem is not null && waited >= (result.HasPods ? StartMax : RejectionMax);
         bool hasFailed = failure is not null || result.HasEnded || isStuck || JobConditions.IsComplete(job);
+        string cause = result.Problem ?? failure?.Message ?? "the Job's result was lost";
         if (hasFailed)
-            return new JobState.Failed(result.Problem ?? failure?.Message ?? "the Job's result was lost");
+            return new JobState.Failed(cause, result.Failure);
         return new JobState.Running(result.Problem is { } problem ? $": {problem.TrimEnd('.')}" : "");
     }
 
@@ -120,11 +156,15 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
     private static string NameOf(RestoreContext context, string member) =>
         $"{member}-restore-{ShortHash.Of(context.Restore.Uid())}";
 
+    private static string NameOfSecond(RestoreContext context, string member) =>
+        $"{member}-restore-{ShortHash.Of($"{context.Restore.Uid()} replaced")}";
+
     /// <summary>Builds a Job that belongs to the KvRestore, mounts the member's volumes, and runs kv-node with the
     /// given arguments.</summary>
-    private static V1Job Build(RestoreContext context, string member, string? serviceAccount, List<string> arguments)
+    private static V1Job Build(
+        RestoreContext context, string member, string? serviceAccount, List<string> arguments, string? name = null)
     {
-        V1Job job = ToolJob.Build(context.Layout, context.Restore, NameOf(context, member), serviceAccount);
+        V1Job job = ToolJob.Build(context.Layout, context.Restore, name ?? NameOf(context, member), serviceAccount);
         job.SetLabel(Label, context.Restore.Uid());
         JobDeadline.SetForData(job, context.Layout.Cluster, LeastDeadline);
         ToolJob.KeepNode(job);
@@ -145,5 +185,7 @@ internal abstract record JobState
 
     public sealed record Done(string? Output) : JobState;
 
-    public sealed record Failed(string Cause) : JobState;
+    /// <summary>The Job has failed, or cannot start.</summary>
+    /// <param name="Kind">The kind of error that kv-node has reported; null if it has reported none.</param>
+    public sealed record Failed(string Cause, JobFailure? Kind = null) : JobState;
 }

@@ -13,14 +13,21 @@ namespace Kv.Operator.Backups.Restores;
 internal static class RestorePlans
 {
     private const string KeepsRevision =
-        " The members' image cannot raise the revision, so it may go back. Restart all clients afterwards.";
+        "The members' image cannot raise the revision, so it may go back. Restart all clients afterwards.";
 
     private const string MayKeepRevision =
-        " If the members' image is older than KvRestore, the revision may go back. Then restart all clients.";
+        "If the members' image is older than KvRestore, the revision may go back. Then restart all clients.";
 
     private const string SecondWriter =
         "This cluster is a standby, or has been replaced. If the other site serves, the restore makes a second " +
-        "writer. To rescue the writes that the other site lacks, run kubectl kv lost-writes there instead. ";
+        "writer. To rescue the writes that the other site lacks, run kubectl kv lost-writes there instead.";
+
+    private const string OldVolumesStay =
+        "The old volumes are kept, so the cluster needs storage for as many new ones.";
+
+    // A cluster does not know whether it has standbys, because they only read its archive.
+    private const string StandbysStop =
+        "A standby of this cluster stops following, and keeps its old data, until you run kubectl kv standby again.";
 
     /// <summary>Builds the plan, for a person to confirm, that rebuilds a cluster without a quorum from the data of one
     /// surviving member. The plan warns of the writes that may be lost. The result is a refusal if no suitable member
@@ -48,20 +55,20 @@ internal static class RestorePlans
         string? moreRecent = RestoreChecks.MoreRecentThan(context.View, name);
         string[] silent = [.. survivors.Where(each => each.Answer is null).Select(each => each.Name)];
 
-        string summary =
-            $"The cluster will be rebuilt from {name}{(answer is null ? "" : $", at revision {answer.Revision}")}. " +
-            "Writes that never reached it will be lost, even acknowledged ones.";
-        if (moreRecent is not null)
-            summary += $" {moreRecent} has a more recent log.";
-        if (silent.Length > 0)
-            summary += $" The log of {string.Join(" and ", silent)} could not be compared.";
-        summary += " If the other members can come back, wait for them instead. Their volumes are kept.";
-
-        // A member that reports no last log entry runs an image that is too old to raise the revision.
-        if (answer is null)
-            summary += MayKeepRevision;
-        else if (answer.LastEntry is null)
-            summary += KeepsRevision;
+        var summary = new PlanSummary(
+            $"The cluster will be rebuilt from {name}{(answer is null ? "" : $", at revision {answer.Revision}")}.",
+            $"Writes that never reached {name} will be lost, even acknowledged ones.",
+            "The volumes of the other members are kept.")
+        {
+            Warnings =
+            [
+                moreRecent is null ? null : $"{moreRecent} has a more recent log.",
+                silent.Length == 0 ? null : $"The log of {string.Join(" and ", silent)} could not be compared.",
+                "If the other members can come back, wait for them instead.",
+                answer is null ? MayKeepRevision : null,
+                answer is { LastEntry: null } ? KeepsRevision : null,
+            ],
+        };
         return Offer(context, summary, answer?.Revision, RestoreAdmission.BasisOf(context, name));
     }
 
@@ -71,29 +78,27 @@ internal static class RestorePlans
     public static RestoreStep OfSnapshot(RestoreContext context, V1KvSnapshot? snapshot)
     {
         KvSnapshotStatus? status = snapshot?.Status;
-        string other = snapshot is null || SnapshotLineage.IsOf(snapshot, context.Layout)
-            ? ""
-            : " That snapshot was taken of another cluster.";
+        bool isOfAnother = snapshot is not null && !SnapshotLineage.IsOf(snapshot, context.Layout);
         string result = status?.Revision is { } revision
             ? $"revision {revision} of the snapshot {snapshot!.Name()}, as of {status.StartedAt:u}"
             : $"the snapshot {context.From.Snapshot!.Name}";
-        return Offer(
-            context,
-            $"The restore leads to {result}.{other} {LossOf(context, status?.Revision, status?.ClusterId)}",
-            status?.Revision);
+        string? warning = isOfAnother ? "That snapshot was taken of another cluster." : null;
+        PlanSummary summary = OfBackup(context, result, status?.Revision, status?.ClusterId, warning);
+        return Offer(context, summary, status?.Revision);
     }
 
     /// <summary>Builds the plan, for a person to confirm, that restores the cluster from its archive (the continuous
     /// backup of its log).</summary>
     /// <param name="point">The point in the archive that the restore's Job has reached.</param>
-    public static RestoreStep OfArchive(RestoreContext context, ArchivePoint point)
+    /// <param name="earlierUrl">The archive of the cluster that this one replaced when it was promoted, if the moment
+    /// is from there; null for the cluster's own archive.</param>
+    public static RestoreStep OfArchive(RestoreContext context, ArchivePoint point, string? earlierUrl = null)
     {
-        RestoreStep step = Offer(
-            context,
-            $"The restore leads to revision {point.Revision} of timeline {point.Timeline}, as of {point.Time:u}, " +
-            $"with {point.Keys} keys and {point.Leases} leases. " +
-            $"{point.Warning} {LossOf(context, point.Revision, point.ClusterId)}".TrimStart(),
-            point.Revision);
+        string archive = earlierUrl is null ? "" : $" in {earlierUrl}, the archive from before the promotion";
+        string result = $"revision {point.Revision} of timeline {point.Timeline}{archive}, as of {point.Time:u}, " +
+            $"with {point.Keys} keys and {point.Leases} leases";
+        PlanSummary summary = OfBackup(context, result, point.Revision, point.ClusterId, point.Warning);
+        RestoreStep step = Offer(context, summary, point.Revision);
         step.Plan?.Timeline = point.Timeline;
         return step;
     }
@@ -108,19 +113,23 @@ internal static class RestorePlans
     {
         (string member, VolumeContents best) = usable.MaxBy(each => (each.Contents.Term, each.Contents.Index));
         int voters = usable.Count(each => !each.Contents.IsLearner);
-        string summary =
-            $"The restore leads to the data that recovery {recovery} has set aside, on the volume of {member}." +
-            (new Quorum(best.Voters, voters).Holds
-                ? ""
-                : $" Only {voters} of {best.Voters} volumes are usable, so its last writes may be missing.") +
-            $" {StateOf(context)} All writes since that recovery will be lost. The present volumes are kept." +
-            (best.RaisesRevision ? "" : KeepsRevision);
+        string? incomplete = new Quorum(best.Voters, voters).Holds
+            ? null
+            : $"Only {voters} of {best.Voters} volumes are usable, so the last writes to that data may be missing.";
+        var summary = new PlanSummary(
+            $"The restore leads to the data that recovery {recovery} has set aside, on the volume of {member}.",
+            $"All writes since that recovery will be lost. {StateOf(context)}",
+            "The present volumes are kept.")
+        {
+            Warnings = [incomplete, best.RaisesRevision ? null : KeepsRevision],
+        };
         return RestoreRevision.RefuseTooLow(context, best.Revision) ??
             Offer(context, summary, revision: null, RestoreAdmission.BasisOf(context, member, best.Revision));
     }
 
     public static string InstructionOf(KvRestorePlan plan) =>
-        $"{plan.Summary} To carry it out, set spec.confirm to {plan.Id} before {plan.ExpiresAt:u}.";
+        $"{PlanSummary.Flatten(plan.Summary)} To carry it out, set spec.confirm to {plan.Id} before " +
+        $"{plan.ExpiresAt:u}.";
 
     /// <summary>Completes a KvRestore's plan from its summary, and returns the step that asks the user to confirm the
     /// plan. The step is a refusal instead if spec.newRevision is too low.</summary>
@@ -128,23 +137,15 @@ internal static class RestorePlans
     /// <param name="basis">The state of the cluster for which the plan is made; null to keep the one in the KvRestore's
     /// status.</param>
     public static RestoreStep Offer(
-        RestoreContext context, string summary, long? revision, KvRestoreBasis? basis = null)
+        RestoreContext context, PlanSummary summary, long? revision, KvRestoreBasis? basis = null)
     {
         if (RestoreRevision.RefuseTooLow(context, revision) is { } refusal)
             return refusal;
-        if (context.Restore.Status.Basis?.BucketAsOf is { } time)
-            summary = $"The bucket was read as it was before {time}. {summary}";
-
-        // A standby, or a cluster that has a notice that a standby has replaced it, has a partner at another site. An
-        // ordinary restore would make both sites take writes, so the plan warns of that.
-        bool hasOtherSite = context.Layout.IsStandby || context.View.Desired.SourceNotice is not null;
-        if (hasOtherSite && context.From.Standby is null)
-            summary = SecondWriter + summary;
         var plan = new KvRestorePlan
         {
             Id = $"plan-{ShortHash.Of($"{context.Restore.Uid()} {context.View.Now.UtcTicks}")}",
             ExpiresAt = (context.View.Now + RestoreChecks.PlanLife).UtcDateTime,
-            Summary = summary + RestoreRevision.Describe(basis ?? context.Restore.Status.Basis!),
+            Summary = Complete(context, summary, basis ?? context.Restore.Status.Basis!).ToString(),
             Revision = revision,
             ClusterRevision = context.ClusterRevision,
         };
@@ -155,19 +156,43 @@ internal static class RestorePlans
         ? $"The cluster itself is at revision {revision}."
         : "No member answers, so the cluster's own revision is not known.";
 
-    /// <summary>Returns the sentences of a restore's plan that say which writes will be lost. The lost revisions are
-    /// counted only if the backup has the cluster's current ID, because each restore makes the revision jump.</summary>
+    /// <summary>Adds what every kind of plan must say: whether the restore would make a second writer, at which
+    /// revision the cluster begins, and what the restore means for the cluster's standbys.</summary>
+    private static PlanSummary Complete(RestoreContext context, PlanSummary summary, KvRestoreBasis basis)
+    {
+        bool isRestore = context.From.Standby is null;
+        bool hasOtherSite = context.Layout.IsStandby || context.View.Desired.SourceNotice is not null;
+        bool mayHaveStandbys = isRestore && !hasOtherSite && context.Layout.ArchiveDestination is not null;
+        string? readAsOf = context.Restore.Status.Basis?.BucketAsOf is { } time
+            ? $"The bucket was read as it was before {time}."
+            : null;
+        return summary with
+        {
+            Warnings = [isRestore && hasOtherSite ? SecondWriter : null, readAsOf, .. summary.Warnings],
+            Next = [.. summary.Next, mayHaveStandbys ? StandbysStop : null, RestoreRevision.Describe(basis)],
+        };
+    }
+
+    /// <summary>Builds the summary of a restore from a snapshot or from the archive. The lost revisions are counted
+    /// only if the backup has the cluster's current ID, because each restore makes the revision jump.</summary>
+    /// <param name="result">The words that name the restored data.</param>
     /// <param name="revision">The backup's revision; null if it is not known.</param>
     /// <param name="clusterId">The ID of the cluster from which the backup was taken.</param>
-    private static string LossOf(RestoreContext context, long? revision, string? clusterId)
+    private static PlanSummary OfBackup(
+        RestoreContext context, string result, long? revision, string? clusterId, string? warning)
     {
         long? lost = context.ClusterRevision - revision;
         string count = clusterId == context.Layout.Cluster.Status.ClusterId && lost >= 0
             ? $" ({lost} revision{(lost == 1 ? "" : "s")} so far)"
             : "";
-        return $"{StateOf(context)} All writes after {(revision is null ? "the snapshot" : $"revision {revision}")} " +
-            $"will be lost{count}. The old volumes are kept, so the cluster needs storage for as many new ones." +
-            (context.KnownRevision == 0 ? MayKeepRevision : "");
+        string lastKept = revision is null ? "the snapshot" : $"revision {revision}";
+        return new PlanSummary(
+            $"The restore leads to {result}.",
+            $"All writes after {lastKept} will be lost{count}. {StateOf(context)}",
+            OldVolumesStay)
+        {
+            Warnings = [warning, context.KnownRevision == 0 ? MayKeepRevision : null],
+        };
     }
 }
 

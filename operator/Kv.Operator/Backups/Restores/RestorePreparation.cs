@@ -2,6 +2,7 @@ using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Destinations;
+using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Clusters.Acting;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
@@ -124,8 +125,13 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         V1KvSnapshot? snapshot = context.From.Snapshot is { Name: var name }
             ? await client.GetAsync<V1KvSnapshot>(name, context.Layout.Namespace, token)
             : null;
+        bool mayBeBeforePromotion = context is { From.Archive: not null, Layout.Spec.Standby: not null };
+        if (mayBeBeforePromotion && await _jobs.FindFromReplacedAsync(context, member, token) is { } second)
+            return StepOfReplaced(context, member, second);
         switch (await _jobs.FindAsync(context, member, token))
         {
+            case JobState.Failed { Kind: JobFailure.NotInArchive } when mayBeBeforePromotion:
+                return await FillFromReplacedAsync(context, member, token);
             case JobState.Failed failed:
                 string advice = await KeyAdviceAsync(context, snapshot, token);
                 return RestoreStep.Fail($"The data could not be restored: {failed.Cause}{advice}");
@@ -158,6 +164,50 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         };
         await _jobs.StartAsync(RestoreJobs.Fill(context, member, source, account), context.Layout, token);
         return Filling(member, "");
+    }
+
+    /// <summary>Starts a second Job after the first one has not found the moment in the cluster's own archive. The
+    /// cluster is a promoted standby, so the moment may be in the archive of the cluster that it has replaced.
+    /// </summary>
+    private async Task<RestoreStep> FillFromReplacedAsync(
+        RestoreContext context, string member, CancellationToken token)
+    {
+        (RestoreSource? source, string? problem) =
+            await new SnapshotFinder(client).FindInFollowedArchiveAsync(context.Layout, context.From.Archive!, token);
+        if (source is null)
+            return StepOfReplaced(context, member, new JobState.Failed(problem!));
+        source = source with
+        {
+            NewRevision = context.Restore.Status.Basis!.NewRevision ?? 0,
+            BucketAsOf = context.From.BucketAsOf,
+        };
+        await _jobs.StartAsync(RestoreJobs.FillFromReplaced(context, member, source), context.Layout, token);
+        await _jobs.DeleteFirstAsync(context, member, token);
+        return StepOfReplaced(context, member, new JobState.Running(""));
+    }
+
+    /// <summary>Returns the KvRestore's next state from that of the Job which reads the replaced cluster's archive.
+    /// </summary>
+    private static RestoreStep StepOfReplaced(RestoreContext context, string member, JobState job)
+    {
+        StandbySpec followed = context.Layout.Spec.Standby!;
+        string url =
+            SnapshotStorage.ArchiveUrlOf(context.Layout, followed.Destination, followed.Namespace, followed.Cluster);
+        switch (job)
+        {
+            case JobState.Running running:
+                return Filling(member, $", from the archive before the promotion, {url}{running.Suffix}");
+            case JobState.Failed failed:
+                return RestoreStep.Fail(
+                    $"The moment is not in this cluster's archive, and could not be restored from {url}, the archive " +
+                    "from before the promotion. If that archive has moved, or has other credentials, correct " +
+                    "spec.standby and try again. status.archive shows the moments after the promotion. The cause " +
+                    $"is: {failed.Cause}");
+            default:
+                return JobResult.Parse<ArchivePoint>(((JobState.Done)job).Output) is { } point
+                    ? RestorePlans.OfArchive(context, point, url)
+                    : RestoreStep.Fail("The result of the restore's Job was lost");
+        }
     }
 
     /// <summary>Returns advice to append to the message of a failed restore, if the cluster's Secret with the private

@@ -56,7 +56,7 @@ internal static class RestoreRevision
     {
         if (basis.NewRevision is null)
             return "";
-        string beginning = $" The restored cluster begins at revision {basis.NewRevision}.";
+        string beginning = $"The restored cluster begins at revision {basis.NewRevision}.";
         if (basis.SafeRevision is not { } safe)
             return beginning;
         return beginning +

@@ -45,6 +45,17 @@ internal sealed record StoredStandby
     /// there is none.</summary>
     public string PromotabilityMessage { get; private init; } = "";
 
+    /// <summary>The problems and warnings that a person should read before promoting the standby, without those that
+    /// <see cref="FollowingMessage"/> has too; empty if there are none.</summary>
+    public string Reservations
+    {
+        get
+        {
+            string own = PromotabilityMessage.Replace(PromotionSteps.CanBePromoted, "", StringComparison.Ordinal);
+            return FollowingMessage is "" ? own : own.Replace(FollowingMessage, "", StringComparison.Ordinal);
+        }
+    }
+
     /// <summary>Reads from the conditions Following and Promotable whether a standby site keeps up with the log of the
     /// cluster at the other site, and whether it could replace that cluster.</summary>
     public static StoredStandby Read(V1KvCluster cluster)

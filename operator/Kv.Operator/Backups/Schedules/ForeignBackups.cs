@@ -177,9 +177,15 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
     private DestinationCheck Found(V1KvCluster cluster, Listing listing)
     {
         string newest = $"The newest of {listing.Count} is {listing.Location}, from {listing.Time:u}.";
+
+        // The archive of the earlier cluster, if it had one, has the writes that were made after its last snapshot.
+        string wayBack = cluster.Spec.Archive is null
+            ? "To get that data back, create a KvCluster with spec.bootstrap.fromSnapshot."
+            : "If that cluster had an archive, restore the timeline that status.archive.earlierTimelines lists for " +
+                "it, which has later writes. Otherwise create a KvCluster with spec.bootstrap.fromSnapshot.";
         string problem = cluster.Status.CopiedAt is null
             ? "holds snapshots of an earlier cluster with this name, but this cluster did not start from them. " +
-                $"{newest} To get that data back, create a KvCluster with spec.bootstrap.fromSnapshot."
+                $"{newest} {wayBack}"
             : $"holds snapshots from before this cluster was started from copied volumes. {newest}";
         return Report(
             cluster,

@@ -38,6 +38,9 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
 
         problems.AddRange(ProblemsInReport(layout, view, standby.Data));
         problems.AddRange(await ReadProblemsAsync(layout, view, standby, token));
+        V1KvUser[] users = await ListUsersAsync(layout, token);
+        if (UserDifferences.Describe(standby.Data, users) is { } differences)
+            problems.Add(Assessment.Problem("UsersMissing", differences));
 
         // The problems of the trial pods and Jobs are added last, because the first problem supplies the condition's
         // reason. A switchover (a planned promotion of the standby) waits for an unfinished trial, but only if nothing
@@ -49,7 +52,7 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
         if (archiveProblem is not null)
             problems.Add(Assessment.Problem(PromotionSteps.ArchiveUntried, archiveProblem));
 
-        List<string> warnings = await WarningsAsync(layout, standby, token);
+        List<string> warnings = await WarningsAsync(layout, standby, users, token);
         if (problems.Count > 0)
         {
             IEnumerable<string> messages = problems.Select(each => each.Message).Concat(warnings);
@@ -57,7 +60,7 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
         }
 
         string reason = warnings.Count > 0 ? "WithWarnings" : Reasons.Prepared;
-        return Assessment.True(reason, string.Join(' ', warnings.Prepend("The standby can be promoted.")));
+        return Assessment.True(reason, string.Join(' ', warnings.Prepend(PromotionSteps.CanBePromoted)));
     }
 
     /// <summary>Returns the obstacles to promoting a standby site to a serving cluster that need no request to find:
@@ -66,6 +69,8 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
     /// <param name="data">The report of the pod that replays the other site's log backup.</param>
     private static IEnumerable<Assessment> ProblemsInReport(ClusterLayout layout, PlanContext view, StandbyStatus data)
     {
+        if (SourceFates.FindOutdatedData(data) is { } outdated)
+            yield return outdated;
         if (data.Revision is null || data.State is StandbyState.VolumeDamaged or StandbyState.HashMismatch)
             yield return Assessment.Problem(Reasons.NoData, "The standby has no sound data.");
         if (layout.Cluster.Status.Phase != nameof(ProgressReason.Standby))
@@ -101,8 +106,7 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
     }
 
     /// <summary>Returns those problems for a standby's promotion that can be found only by asking the API server: a
-    /// member's pod would be rejected, a quota has no room for the volumes, or the KvUsers differ from the source
-    /// cluster's.</summary>
+    /// member's pod would be rejected, or a quota has no room for the volumes.</summary>
     private async Task<List<Assessment>> ReadProblemsAsync(
         ClusterLayout layout, PlanContext view, ReportingStandby standby, CancellationToken token)
     {
@@ -116,8 +120,6 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
         string? storageClass = StandbyRules.VolumeOf(view)?.StorageClass;
         if (await VolumeQuota.FindShortageAsync(client, layout, storageClass, token) is { } shortage)
             problems.Add(Assessment.Problem(Reasons.NotAllowed, shortage));
-        if (UserDifferences.Describe(standby.Data, await ListUsersAsync(layout, token)) is { } differences)
-            problems.Add(Assessment.Problem("UsersMissing", differences));
         return problems;
     }
 
@@ -130,13 +132,15 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
     /// <summary>Returns the warnings that a person should read before promoting a standby. These do not prevent the
     /// promotion, because earlier releases allowed a planned promotion (a switchover) in the same situations.</summary>
     private async Task<List<string>> WarningsAsync(
-        ClusterLayout layout, ReportingStandby standby, CancellationToken token)
+        ClusterLayout layout, ReportingStandby standby, V1KvUser[] users, CancellationToken token)
     {
         List<string> warnings = [];
         if (!await HasSameAuthorityAsync(layout, standby.Data, token))
             warnings.Add("Clients need other TLS settings here, because the two clusters share no CA.");
         if (await FindBackupGapAsync(layout, token) is { } gap)
             warnings.Add(gap);
+        if (await UserDifferences.FindTakenSecretsAsync(client, users, token) is { } taken)
+            warnings.Add(taken);
         if (standby.Data.Revision is null || layout.Spec.Standby is null)
             return warnings;
 

@@ -1,3 +1,5 @@
+using k8s.Models;
+using Kv.Kubernetes;
 using Kv.Operator.Access.Users;
 using Kv.Operator.Api;
 
@@ -35,6 +37,25 @@ internal static class UserDifferences
             : $" The source has {source.KvUsers}, and this site has {users.Count}.";
         return $"The KvUsers differ from the source's.{details} Apply the same at both sites. One that the source " +
             "has never created, because of a fault in its status there, counts as only here.";
+    }
+
+    /// <summary>Returns a warning if a KvUser at a standby's site names a Secret in another namespace that belongs to
+    /// another KvUser; otherwise null. That happens if both sites are namespaces of one Kubernetes cluster. After the
+    /// promotion, such a Secret would still lead its application to the stopped site.</summary>
+    public static async Task<string?> FindTakenSecretsAsync(
+        IKubernetesClient client, IReadOnlyList<V1KvUser> users, CancellationToken token)
+    {
+        List<string> taken = [];
+        foreach (V1KvUser user in users.Where(each => UserSecret.NamespaceOf(each) != each.Namespace()))
+        {
+            if (await UserSecret.IsTakenAsync(client, user, token))
+                taken.Add($"{UserSecret.NamespaceOf(user)}/{UserSecret.NameOf(user)}");
+        }
+
+        return taken.Count == 0
+            ? null
+            : "Some Secrets of KvUsers belong to the other site, so they would still name that site after a " +
+                $"promotion.{List("The Secrets are", taken)} After the promotion, delete the other site's KvUsers.";
     }
 
     private static string Compare(

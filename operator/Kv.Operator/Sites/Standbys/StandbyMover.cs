@@ -15,9 +15,9 @@ using Kv.Operator.Resources.ToolPods;
 
 namespace Kv.Operator.Sites.Standbys;
 
-/// <summary>Moves a standby to a new volume when its node has died. This class collects the facts from which
-/// <see cref="StandbyVolumeRules"/> choose a step, and then creates or deletes a volume as that step
-/// requires.</summary>
+/// <summary>Moves a standby to a new volume when its node has died, or when a person sets its data aside. This
+/// class collects the facts from which <see cref="StandbyVolumeRules"/> choose a step, and then creates or deletes a
+/// volume as that step requires.</summary>
 internal sealed class StandbyMover(IKubernetesClient client, ISnapshotEvents events, TimeProvider clock)
 {
     private const string EventReason = "MoveStandby";
@@ -34,7 +34,10 @@ internal sealed class StandbyMover(IKubernetesClient client, ISnapshotEvents eve
         if (volumes.Length == 0)
             return VolumeStep.Keep;
         ObservedVolume present = volumes[0];
-        ObservedVolume[] earlier = volumes[1..];
+
+        // The standby never returns to a volume that a person has set aside, or to one before it.
+        ObservedVolume[] earlier = [.. volumes.Skip(1).TakeWhile(volume => !IsSetAside(layout, volume))];
+        bool hasSetAside = earlier.Length < volumes.Length - 1;
 
         DateTimeOffset nodeTimeoutAgo = view.Now - view.Desired.Times.NodeTimeout;
         DateTime? notFollowingSince = StoredStandby.Read(layout.Cluster).NotFollowingSince;
@@ -51,6 +54,7 @@ internal sealed class StandbyMover(IKubernetesClient client, ISnapshotEvents eve
         return StandbyVolumeRules.Decide(new StandbyVolumes(earlier.Length)
         {
             IsNodeGone = downSince <= nodeTimeoutAgo,
+            IsGivenUp = !hasSetAside && IsGivenUp(layout, report),
             IsKnownEmpty = isKnownEmpty,
             IsFollowing = report?.IsFollowing == true,
             Present = StandbyPosition.Of(report?.ClusterId, report?.Timeline, report?.Revision),
@@ -71,6 +75,21 @@ internal sealed class StandbyMover(IKubernetesClient client, ISnapshotEvents eve
             VolumeStep.DropPrevious => DeleteAsync(layout, volumes[1], "The new one has all that it had.", token),
             _ => Task.CompletedTask,
         };
+    }
+
+    /// <summary>Whether a volume that the standby has left holds the data of the cluster that spec.standby.setAside
+    /// names.</summary>
+    private static bool IsSetAside(ClusterLayout layout, ObservedVolume volume) =>
+        StandbyPosition.Parse(volume.StandbyNote) is { } position && position.Source == layout.Spec.Standby?.SetAside;
+
+    /// <summary>Whether spec.standby.setAside names the cluster whose data the standby holds, and the archive that the
+    /// spec names does not continue that data. A source that is only silent does not count, because an outdated
+    /// manifest must not take the data away just when a promotion needs it.</summary>
+    private static bool IsGivenUp(ClusterLayout layout, StandbyStatus? report)
+    {
+        bool isNamed = report is { Revision: not null, ClusterId: { } held } && held == layout.Spec.Standby?.SetAside;
+        return isNamed &&
+            report!.State is StandbyState.OtherCluster or StandbyState.SourceRestored or StandbyState.NoArchive;
     }
 
     /// <summary>Gives the standby a new volume, in two passes, because the status must stop describing the old volume
@@ -95,6 +114,14 @@ internal sealed class StandbyMover(IKubernetesClient client, ISnapshotEvents eve
         }
 
         await new StandbyKeeper(client, clock).CreateVolumeAsync(layout, view, token);
+        if (IsSetAside(layout, old))
+        {
+            string kept = "The standby starts over on a new volume, because spec.standby.setAside names its source. " +
+                $"The claim {ClusterLayout.VolumeNameOf(old.Member)} keeps the old data until you delete it.";
+            events.Publish(layout.Cluster, isWarning: false, EventReason, kept);
+            return;
+        }
+
         string until = StandbyPosition.Parse(old.StandbyNote) is null
             ? $"you delete the claim {ClusterLayout.VolumeNameOf(old.Member)}, because its content is not known"
             : "the new one has all that it had";

@@ -12,9 +12,17 @@ internal static class StandbyReport
     /// often. That limits the writes to the API server.</summary>
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(30);
 
-    public static Assessment Assess(ClusterLayout layout, StandbyStatus? report) => report is null
-        ? Assessment.False(nameof(StandbyState.Starting), "The standby's pod has not answered on port 2381.")
-        : Assessment.Of(report.IsFollowing, $"{report.State}", Describe(layout, report));
+    public static Assessment Assess(ClusterLayout layout, StandbyStatus? report)
+    {
+        if (report is null)
+            return Assessment.False(nameof(StandbyState.Starting), "The standby's pod has not answered on port 2381.");
+
+        // A fault of the standby itself, such as a damaged volume, is reported before the fate of its source.
+        bool isAboutSource = report.State is StandbyState.SourceRestored or StandbyState.OtherCluster;
+        return isAboutSource && SourceFates.Assess(report) is { } fate
+            ? fate
+            : Assessment.Of(report.IsFollowing, $"{report.State}", Describe(layout, report));
+    }
 
     /// <summary>Returns the status.standby to save. The status saved so far (<paramref name="known"/>) stays if the pod
     /// has not reported, or if that status is recent and the standby has only replayed more of the source cluster's log
@@ -24,7 +32,8 @@ internal static class StandbyReport
         if (report is null)
             return known;
         bool isRecent = (now - known.AsOf)?.Duration() < ReportInterval;
-        bool hasSameSource = known.Timeline == report.Timeline && known.SourceRelease == report.Release;
+        bool hasSameSource = known.SourceId == report.ClusterId && known.Timeline == report.Timeline &&
+            known.SourceRelease == report.Release;
         bool hasSameChecks = known.Seal == report.Seal && known.VerifiedRevision == report.VerifiedRevision;
         bool hasSameAuth = known.AuthEnabled == report.IsAuthEnabled && known.Users == report.Rights?.Digest;
         bool hasOnlyAdvanced = hasSameSource && hasSameChecks && hasSameAuth;

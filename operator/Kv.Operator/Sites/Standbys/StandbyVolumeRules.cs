@@ -26,6 +26,10 @@ internal sealed record StandbyVolumes(int Earlier)
     /// because its node is down.</summary>
     public bool IsNodeGone { get; init; }
 
+    /// <summary>Whether a person wants the standby to leave the data on the volume that it uses, so that it can follow
+    /// another source. The person says so by naming the data's cluster in spec.standby.setAside.</summary>
+    public bool IsGivenUp { get; init; }
+
     /// <summary>Whether the volume that the standby uses is certain to hold no data.</summary>
     public bool IsKnownEmpty { get; init; }
 
@@ -58,6 +62,8 @@ internal static class StandbyVolumeRules
     /// and has at least as much data, the standby returns to it.</summary>
     public static VolumeStep Decide(StandbyVolumes volumes)
     {
+        if (volumes.IsGivenUp)
+            return VolumeStep.Add;
         if (volumes.IsFollowing && Covers(volumes.Present, volumes.Previous))
             return VolumeStep.DropPrevious;
         if (volumes.IsPreviousBack && (volumes.IsKnownEmpty || Covers(volumes.Previous, volumes.Present)))

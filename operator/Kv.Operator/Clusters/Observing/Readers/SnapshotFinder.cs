@@ -69,6 +69,26 @@ public sealed class SnapshotFinder(IKubernetesClient client)
         return await CheckAsync(layout, source, cancellationToken);
     }
 
+    /// <summary>Returns where and how a promoted cluster reads the archive that it followed as a standby, which has the
+    /// moments before its promotion, or the problem that prevents such a restore. spec.standby must be set.</summary>
+    public async Task<(RestoreSource? Source, string? Problem)> FindInFollowedArchiveAsync(
+        ClusterLayout layout, ArchiveOrigin moment, CancellationToken cancellationToken)
+    {
+        StandbySpec followed = layout.Spec.Standby!;
+        var archive = new ArchiveMoment
+        {
+            Destination = followed.Destination,
+            Namespace = followed.Namespace,
+            Cluster = followed.Cluster,
+        };
+        RestoreSource source = SourceOf(archive, layout, SnapshotSource.DefaultBump) with
+        {
+            Archive = ArchiveTarget.Of(moment),
+            IdentitySecret = followed.IdentitySecret ?? layout.IdentitySecret,
+        };
+        return await CheckAsync(layout, source, cancellationToken);
+    }
+
     /// <summary>Returns where and how to read the file of a KvSnapshot for a restore, or the problem that prevents such
     /// a restore, as a message for the status.</summary>
     /// <param name="name">The name of the KvSnapshot, in the cluster's namespace.</param>
