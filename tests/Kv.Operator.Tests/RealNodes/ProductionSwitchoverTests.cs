@@ -7,7 +7,6 @@ using Google.Protobuf;
 using Grpc.Core;
 using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Archives;
 using Kv.Operator.Members;
@@ -25,7 +24,7 @@ namespace Kv.Operator.Tests.RealNodes;
 /// a lease and a real API server. The clusters east and west of one namespace stand for the sites.
 /// <c>KV_SWITCHOVER_MIB</c> sets the size of the data, which is 64 MiB by default.</summary>
 [OutsideGate("StandbyCommandTests switches over with real members, and SwitchoverStormTests with the operator.")]
-public sealed class ProductionSwitchoverTests(ITestOutputHelper output) : RealNodeTest, IDisposable
+public sealed class ProductionSwitchoverTests(ITestOutputHelper output) : ProductionSitesTest
 {
     private const string Password = "not-a-secret";
     private const string Stop = "19";
@@ -38,13 +37,19 @@ public sealed class ProductionSwitchoverTests(ITestOutputHelper output) : RealNo
     private const string ListObjects =
         "api /api/v1/namespaces/default/configmaps | jq -c '[.items[].metadata | .uid, .resourceVersion]'";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(15);
     private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
 
-    private readonly TempDirectory _folder = new();
     private readonly int _storePort = TestPorts.Next(IPAddress.Loopback);
     private readonly int _apiPort = TestPorts.Next(IPAddress.Loopback);
     private readonly List<(string What, TimeSpan Time)> _limited = [];
+
+    private protected override string Functions => $$$"""
+        api() {
+          curl -skf --noproxy '*' -m 20 --retry 100 --retry-delay 2 --retry-all-errors \
+            -H 'Authorization: Bearer {{{Password}}}' "https://127.0.0.1:{{{_apiPort}}}$1" "${@:2}"
+        }
+        create() { api /api/v1/namespaces/default/configmaps --json '{"metadata":{"generateName":"'$1'"}}' >&2; }
+        """;
 
     [Fact]
     public async Task The_pages_lead_there_and_back_and_through_a_loss()
@@ -62,18 +67,12 @@ public sealed class ProductionSwitchoverTests(ITestOutputHelper output) : RealNo
         }
         finally
         {
-            await RunAsync("""
-                for each in $(here get kvc -o name); do
-                  here patch $each --type merge -p '{"spec":{"deletionProtection":false}}'
-                done
-                """);
+            await AllowDeletionAsync();
         }
 
         // These come last, so that a slow machine still shows every step.
         Assert.All(_limited, each => Assert.True(each.Time < Minute, $"{each.What} {each.Time.TotalSeconds:f1} s."));
     }
-
-    public void Dispose() => _folder.Dispose();
 
     private async Task GoThereAndBackAsync(ScenarioCluster east, ScenarioCluster west)
     {
@@ -247,43 +246,13 @@ public sealed class ProductionSwitchoverTests(ITestOutputHelper output) : RealNo
         }
     }
 
-    private async Task<MinioBucket> StartBucketAsync()
-    {
-        await RunAsync(
-            "age-keygen -o $HOME/identity",
-            "here create secret generic east-backup-identity --from-file=$HOME/identity",
-            $"here {MinioBucket.CreateSecret}",
-            $"here {MinioBucket.CreateSecret.Replace("s3-access", "s3-west", Ordinal)}",
-            "here label namespace $SPACE pod-security.kubernetes.io/enforce=restricted");
-        return await MinioBucket.StartAsync();
-    }
-
-    private async Task<ScenarioCluster> CreateSourceAsync(MinioBucket minio)
-    {
-        KvClusterSpec spec = KubernetesYaml.Deserialize<V1KvCluster>(
-            await File.ReadAllTextAsync(Path.Combine(ChartFiles.Cluster, "values-production.yaml"))).Spec;
-        SnapshotDestination bucket = spec.Snapshots!.Destination;
-        (bucket.S3!.Bucket, bucket.S3.Endpoint) = (MinioBucket.Name, minio.Endpoint);
-        bucket.Encryption!.Recipients = [await RunAsync("age-keygen -y $HOME/identity")];
-        spec.Resources!.Requests = new Dictionary<string, ResourceQuantity> { ["memory"] = "256Mi" }; // one machine
-        await Site.Client.CreateAsync(
-            new V1KvCluster { Metadata = new() { Name = "east", NamespaceProperty = Site.Space }, Spec = spec });
-        await ApplyAsync("""
-            apiVersion: kvoperator.io/v1
-            kind: KvUser
-            metadata: { name: east-plane }
-            spec: { cluster: east, username: plane, permissions: [{ prefix: "", access: ReadWrite }] }
-            """);
-        return new ScenarioCluster(Site, "east");
-    }
-
     private async Task<TlsCredentials> SaveLoginAsync()
     {
         V1Secret? login = null;
         await UntilAsync(
             "the login", async () => (login = await Site.Client.GetAsync<V1Secret>("east-plane", Site.Space)) != null);
         foreach ((string key, byte[] value) in login!.Data)
-            await File.WriteAllBytesAsync(_folder[key], value);
+            await File.WriteAllBytesAsync(Folder[key], value);
         string Text(string key) => Encoding.UTF8.GetString(login.Data[key]);
         return new TlsCredentials(Text("ca.crt"), Text("tls.crt"), Text("tls.key"));
     }
@@ -299,34 +268,13 @@ public sealed class ProductionSwitchoverTests(ITestOutputHelper output) : RealNo
         return ServerProcess.Start(
             $"{await RunAsync("bash tests/tools/get-kubernetes.sh")}/kube-apiserver",
             [
-                $"--etcd-servers=https://localhost:{_storePort}", $"--etcd-cafile={_folder["ca.crt"]}",
-                $"--etcd-certfile={_folder["tls.crt"]}", $"--etcd-keyfile={_folder["tls.key"]}",
+                $"--etcd-servers=https://localhost:{_storePort}", $"--etcd-cafile={Folder["ca.crt"]}",
+                $"--etcd-certfile={Folder["tls.crt"]}", $"--etcd-keyfile={Folder["tls.key"]}",
                 "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", $"--secure-port={_apiPort}",
-                $"--cert-dir={_folder["api"]}", $"--token-auth-file={_folder["tokens"]}",
+                $"--cert-dir={Folder["api"]}", $"--token-auth-file={Folder["tokens"]}",
                 "--service-cluster-ip-range=10.0.0.0/24", "--service-account-issuer=https://kubernetes.default.svc",
-                $"--service-account-key-file={_folder["sa.key"]}", "--endpoint-reconciler-type=none",
-                $"--service-account-signing-key-file={_folder["sa.key"]}",
+                $"--service-account-key-file={Folder["sa.key"]}", "--endpoint-reconciler-type=none",
+                $"--service-account-signing-key-file={Folder["sa.key"]}",
             ]);
     }
-
-    /// <returns>The last line that the commands print.</returns>
-    private async Task<string> RunAsync(params string[] commands) =>
-        (await RunAllAsync(commands)).Trim().Split('\n')[^1];
-
-    private Task<string> RunAllAsync(params string[] commands) => DocShell.RunAsync(
-        commands.Select(command => (command, command)),
-        $$$"""
-        here() { kubectl --namespace $SPACE "$@"; }
-        api() {
-          curl -skf --noproxy '*' -m 20 --retry 100 --retry-delay 2 --retry-all-errors \
-            -H 'Authorization: Bearer {{{Password}}}' "https://127.0.0.1:{{{_apiPort}}}$1" "${@:2}"
-        }
-        create() { api /api/v1/namespaces/default/configmaps --json '{"metadata":{"generateName":"'$1'"}}' >&2; }
-        """,
-        new Dictionary<string, string>(new KubectlPlugin(Site.KubeconfigPath, Site.Space).Variables)
-        {
-            ["HOME"] = _folder.Path,
-            ["SPACE"] = Site.Space,
-        },
-        Patience);
 }
