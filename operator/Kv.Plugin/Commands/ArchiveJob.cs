@@ -9,8 +9,9 @@ using Kv.Plugin.Sites;
 
 namespace Kv.Plugin.Commands;
 
-/// <summary>Builds and runs a Job that executes <c>archive undo</c>, <c>history</c> or <c>lost-writes</c>. The Job
-/// copies the settings of the archiver's pod, so that it can reach both the archive and the cluster.</summary>
+/// <summary>Builds and runs a Job that executes <c>archive undo</c>, <c>history</c>, <c>lost-writes</c> or a dry run
+/// of <c>restore</c>. The Job copies the settings of the archiver's pod, so that it can reach both the archive and the
+/// cluster.</summary>
 internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode archiver, string command)
 {
     private const string Container = "archiver";
@@ -47,9 +48,11 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
 
     public string Command => command;
 
-    public string Cluster => cluster.Name;
+    public ClusterView Cluster => cluster;
 
     private string IdentitySecret { get; init; } = "";
+
+    private EarlierCluster? Earlier { get; set; }
 
     /// <summary>Reads the cluster and its newest archiver pod, from which the Job is built.</summary>
     /// <param name="other">The archive to read. If it is null, the Job reads the cluster's own archive.</param>
@@ -65,6 +68,14 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
             IdentitySecret = other?.IdentitySecret ?? cluster.IdentitySecret,
         };
         await job.ChooseMemoryAsync();
+        return job;
+    }
+
+    /// <summary>Prepares a Job that reads the archive of the cluster that a promotion has replaced.</summary>
+    public static async Task<ArchiveJob> PrepareAsync(Invocation run, string command, EarlierArchive earlier)
+    {
+        ArchiveJob job = await PrepareAsync(run, command, earlier.Location with { KeepsCluster = command == "undo" });
+        job.Earlier = earlier.Cluster;
         return job;
     }
 
@@ -130,7 +141,7 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
     /// <summary>Runs the Job to its end. The Job is then deleted, because its log contains the names of keys.</summary>
     /// <param name="isComplete">Returns whether a log contains the whole result.</param>
     /// <returns>The Job's log, and the cause if the log is incomplete. The cause is null after a success.</returns>
-    public async Task<(string Log, string? Failure)> RunAsync(string[] flags, Func<string, bool> isComplete)
+    public async Task<(string Log, JobError? Failure)> RunAsync(string[] flags, Func<string, bool> isComplete)
     {
         // A Job that writes is not retried, because a repeated undo would report its own writes as conflicts.
         bool writes = flags.Any(flag => flag.StartsWith("--apply=", StringComparison.Ordinal));
@@ -139,14 +150,14 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
             if (await TryRunAsync(flags, isComplete) is { } result)
                 return result;
             if (writes || attempt == AttemptsMax)
-                return ("", "its pod was evicted or deleted");
+                return ("", new JobError("its pod was evicted or deleted"));
             await Console.Error.WriteLineAsync("The Job's pod was evicted or deleted. Trying again.");
         }
     }
 
     /// <summary>Runs the Job once. If the namespace refuses the Job's pod, this tries again with fewer resources.
     /// Returns null if the pod was evicted or deleted.</summary>
-    private async Task<(string Log, string? Failure)?> TryRunAsync(string[] flags, Func<string, bool> isComplete)
+    private async Task<(string Log, JobError? Failure)?> TryRunAsync(string[] flags, Func<string, bool> isComplete)
     {
         string name = (await run.Kubectl.CreateAsync(Build(flags))).Name();
         string? refusal;
@@ -208,25 +219,35 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
         throw new PluginException($"the pod of job/{name} has not started within --wait-minutes");
     }
 
-    private async Task<(string Log, string? Failure)?> FinishAsync(string name, Func<string, bool> isComplete)
+    private async Task<(string Log, JobError? Failure)?> FinishAsync(string name, Func<string, bool> isComplete)
     {
         JsonNode? pod = await WaitForEndAsync(name);
         if (pod is null || WasTakenAway(pod))
             return null;
         string output = await run.Kubectl.RunAsync("logs", $"job/{name}", $"--container={Container}");
-        if (isComplete(output))
-            return (output, null);
-        JsonNode? ended = EndOf(pod);
-        string error = UndoOutput.TryParse(ended.Text("message")).At("error")?.Text()
-            ?? new UndoOutput(output).OtherText;
+        return (output, isComplete(output) ? null : ErrorOf(EndOf(pod), output));
+    }
+
+    /// <param name="ended">The state of the Job's container, which has the termination message.</param>
+    private JobError ErrorOf(JsonNode? ended, string log)
+    {
         if (ended.Text("reason") == "OOMKilled")
-            return (output, "it ran out of memory. Set a higher limit in spec.archive.resources");
+            return new JobError("it ran out of memory. Set a higher limit in spec.archive.resources");
+        JsonNode? message = UndoOutput.TryParse(ended.Text("message"));
+        string error = message.At("error")?.Text() ?? new UndoOutput(log).OtherText;
+        if (error == "")
+            return new JobError($"it ended without a result ({ended.Text("reason")})");
 
         // The Job's error suggests the flag --identity. The plugin has no such flag, because it passes the key through
         // a Secret, so the error is reworded.
-        return (output, error.Contains("--identity", StringComparison.Ordinal)
-            ? $"the archive is encrypted. Create the Secret {IdentitySecret} with the private key in its key identity"
-            : error is "" ? $"it ended without a result ({ended.Text("reason")})" : error);
+        if (error.Contains("--identity", StringComparison.Ordinal))
+        {
+            return new JobError(
+                $"the archive is encrypted. Create the Secret {IdentitySecret}, and put the private key into its " +
+                "entry named identity");
+        }
+
+        return new JobError(error) { IsNotInArchive = message.Text("reason") == nameof(JobFailure.NotInArchive) };
     }
 
     /// <summary>Waits until the Job's main container has ended. The Job's own status does not help, because a Job never
@@ -284,6 +305,8 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
         RequestScratch(container);
         JsonArray variables = (container["env"] ??= new JsonArray()).AsArray();
         variables.Add((JsonNode)new JsonObject { ["name"] = UndoOutput.FormatVariable, ["value"] = "json" });
+        if (Earlier is not null)
+            variables.Add((JsonNode)new JsonObject { ["name"] = EarlierCluster.Variable, ["value"] = $"{Earlier}" });
 
         // The Job always gets the private key, because older files may be encrypted even if new files are not.
         variables.Add(SecretVariable.Of("AGE_IDENTITY", IdentitySecret, "identity"));

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Kv.Plugin.Kube;
+using Kv.Plugin.Sites;
 
 namespace Kv.Plugin.Commands;
 
@@ -23,15 +24,18 @@ internal sealed record ArchiveListing(string[] Lines, int ExitCode)
 
     /// <summary>Runs the Job, and separates the list from the notes in its log.</summary>
     /// <param name="isResult">Whether a line of the log is part of the list.</param>
-    public static async Task<ArchiveListing> ReadAsync(ArchiveJob job, string[] flags, Func<string, bool> isResult)
+    /// <param name="earlier">The old source's archive, if the Job reads that archive.</param>
+    public static async Task<ArchiveListing> ReadAsync(
+        ArchiveJob job, string[] flags, Func<string, bool> isResult, EarlierArchive? earlier = null)
     {
-        await Console.Error.WriteLineAsync("Replaying the archive in a Job.");
-        (string log, string? failure) = await job.RunAsync(flags, each => LinesOf(each).Any(isResult));
+        await Console.Error.WriteLineAsync($"Replaying {earlier?.Title ?? "the archive"} in a Job.");
+        (string log, JobError? failure) = await job.RunAsync(flags, each => LinesOf(each).Any(isResult));
         if (failure is not null)
         {
-            throw new PluginException(failure.Contains($"\"{job.Command}\"", StringComparison.Ordinal)
-                ? $"the image of {job.Cluster} has no {job.Command} command. Upgrade the cluster"
-                : $"the Job has failed: {failure}");
+            bool isUnknownCommand = failure.Text.Contains($"\"{job.Command}\"", StringComparison.Ordinal);
+            throw new PluginException(isUnknownCommand
+                ? $"the image of {job.Cluster.Name} has no {job.Command} command. Upgrade the cluster"
+                : earlier?.Explain(failure) ?? $"the Job has failed: {failure}");
         }
 
         string[] notes = [.. LinesOf(log).Where(each => !isResult(each))];

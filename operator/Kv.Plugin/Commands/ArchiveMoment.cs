@@ -12,6 +12,11 @@ namespace Kv.Plugin.Commands;
 /// key. It can be written as fields of a manifest or as flags of a Job.</summary>
 internal sealed record ArchiveMoment(string? Time, long? Revision, string? DeletedKey, int? Timeline)
 {
+    /// <summary>Warns of a deletion that was found in the archive of a promoted cluster's old source.</summary>
+    public const string EarlierDeletionWarning =
+        "Warning: This deletion is from before the promotion, and may not be the last one, because the cluster's own " +
+        "archive may not reach back to the promotion. Check that it is the deletion that you mean.";
+
     private static readonly Option<string?> To =
         Invocation.Text("--to", "latest, a revision, a time such as 2026-01-31T12:00:00Z, or an age such as 10m");
 
@@ -21,6 +26,9 @@ internal sealed record ArchiveMoment(string? Time, long? Revision, string? Delet
     private static readonly Option<int?> Line = new("--timeline") { Description = "needed if several have the moment" };
 
     public static Option[] Options { get; } = [To, Before, Line];
+
+    /// <summary>Whether the user has chosen the newest state that the archive, or the named timeline, has.</summary>
+    public bool IsLatest => this is { Time: null, Revision: null, DeletedKey: null };
 
     public IEnumerable<string> Flags =>
         new[] { $"--to-time={Time}", $"--to-revision={Revision}", $"--timeline={Timeline}" }
@@ -60,6 +68,19 @@ internal sealed record ArchiveMoment(string? Time, long? Revision, string? Delet
         [MomentField.BeforeDeletionOf] = DeletedKey,
         [MomentField.Timeline] = Timeline,
     };
+
+    /// <summary>Whether a timeline in the status is known to begin at or before this time or revision.</summary>
+    public bool IsAtOrAfterStartOf(JsonNode? timeline) =>
+        Revision >= timeline.Number(TimelineField.FromRevision) || ParsedTime >= timeline.Time(TimelineField.From);
+
+    /// <summary>Whether a timeline in the status is known to begin after this time or revision. The status rounds the
+    /// timeline's first moment up to a whole second.</summary>
+    public bool IsBeforeStartOf(JsonNode? timeline) =>
+        Revision < timeline.Number(TimelineField.FromRevision) ||
+        ParsedTime < timeline.Time(TimelineField.From)?.AddSeconds(-1);
+
+    private DateTimeOffset? ParsedTime =>
+        Time is null ? null : DateTimeOffset.Parse(Time, CultureInfo.InvariantCulture);
 
     private static string TextOf(DateTimeOffset time) =>
         time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.FFF'Z'", CultureInfo.InvariantCulture);

@@ -1,13 +1,19 @@
 using System.CommandLine;
+using System.Text.Encodings.Web;
+using System.Text.Json;
 using System.Text.Json.Nodes;
+using Kv.Plugin.Clusters;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
+using Kv.Plugin.Sites;
 using static Kv.Plugin.Commands.Invocation;
 
 namespace Kv.Plugin.Commands;
 
 /// <summary>Runs <c>archive history</c> in a Job. The Job's log has the changes as one JSON array, and notes as lines
-/// of text.</summary>
+/// of text. For a promoted cluster, a second Job reads the old source's archive, and the two lists are merged.
+/// </summary>
 internal static class HistoryCommand
 {
     private static readonly Option<string?> Key = Text("--of", "the key");
@@ -15,6 +21,10 @@ internal static class HistoryCommand
     private static readonly Option<string?> Since = Text("--since", "a time, or an age such as 2h; default: all");
     private static readonly Option<bool> Json = new("--json") { Description = "print a JSON array" };
     private static readonly Option<int> Limit = ArchiveListing.CreateLimit(100);
+
+    // The default encoder would escape characters of keys that are harmless outside HTML, such as + and &.
+    private static readonly JsonSerializerOptions Unescaped =
+        new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     public static Subcommand It { get; } = Subcommand.Of(
         "history",
@@ -34,20 +44,85 @@ internal static class HistoryCommand
             .. run.Of(Since) is { } since ? [$"--since={since}"] : Array.Empty<string>(),
         ];
         ArchiveJob job = await ArchiveJob.PrepareAsync(run, "history");
-        ArchiveListing listing = await ArchiveListing.ReadAsync(job, flags, ArchiveListing.IsJsonList);
-        Show(run, listing.Lines[0]);
-        return listing.ExitCode;
+        ArchiveListing own = await ArchiveListing.ReadAsync(job, flags, ArchiveListing.IsJsonList);
+        bool needsEarlier = !IsCoveredByOwnArchive(run, job.Cluster, ChangesIn(own));
+        if (needsEarlier && EarlierArchive.Of(job.Cluster) is { } earlier)
+            return await ShowWithEarlierAsync(run, own, earlier, flags);
+        if (needsEarlier && EarlierArchive.AdviceIfUnnamed(job.Cluster) is { } advice)
+            await Console.Error.WriteLineAsync($"{advice}.");
+        Show(run, ChangesIn(own));
+        return own.ExitCode;
     }
 
-    private static void Show(Invocation run, string list)
+    /// <summary>Whether the timeline that the cluster is writing has all changes that the user has asked for, so that
+    /// no older archive can add one.</summary>
+    private static bool IsCoveredByOwnArchive(Invocation run, ClusterView cluster, JsonNode[] changes)
+    {
+        JsonNode? current = cluster.Status.At(StatusField.Archive);
+        long? number = current.Number(TimelineField.Timeline);
+        if (changes.Count(each => each.Number("timeline") == number) >= run.Of(Limit))
+            return true;
+        string? since = ArchiveMoment.ParseTime(run.Of(Since) ?? "");
+        return new ArchiveMoment(since, null, null, null).IsAtOrAfterStartOf(current);
+    }
+
+    private static async Task<int> ShowWithEarlierAsync(
+        Invocation run, ArchiveListing own, EarlierArchive earlier, string[] flags)
+    {
+        ArchiveListing older;
+        try
+        {
+            ArchiveJob job = await ArchiveJob.PrepareAsync(run, "history", earlier);
+            older = await ArchiveListing.ReadAsync(job, flags, ArchiveListing.IsJsonList, earlier);
+        }
+        catch (PluginException exception)
+        {
+            // The changes since the promotion are useful even if the old source's bucket was lost with its site.
+            Show(run, ChangesIn(own));
+            throw new PluginException($"the list may be incomplete, because {exception.Message}");
+        }
+
+        if (earlier.Cluster.Revision is null)
+        {
+            await Console.Error.WriteLineAsync(
+                "The revision of the promotion is not recorded. If the promotion was forced, the list may include " +
+                $"writes of the old source that never reached {run.Name}.");
+        }
+
+        JsonNode[] all = [.. MergeByTime(ChangesIn(older), ChangesIn(own))];
+        if (all.Length - run.Of(Limit) is > 0 and var omitted)
+            await Console.Error.WriteLineAsync($"{omitted} more changes are not listed. Raise --limit to see them.");
+        Show(run, [.. all.TakeLast(run.Of(Limit))]);
+        return Math.Max(own.ExitCode, older.ExitCode);
+    }
+
+    /// <summary>Merges two lists, and keeps the order within each. One list cannot simply follow the other, because
+    /// after a switchover and back, the cluster's own archive has changes before and after those of the old source.
+    /// </summary>
+    private static IEnumerable<JsonNode> MergeByTime(JsonNode[] older, JsonNode[] own)
+    {
+        var waiting = new Queue<JsonNode>(older);
+        foreach (JsonNode change in own)
+        {
+            while (waiting.TryPeek(out JsonNode? next) && next.Time("time") <= change.Time("time"))
+                yield return waiting.Dequeue();
+            yield return change;
+        }
+
+        foreach (JsonNode change in waiting)
+            yield return change;
+    }
+
+    private static JsonNode[] ChangesIn(ArchiveListing listing) => JsonNode.Parse(listing.Lines[0]).Items("");
+
+    private static void Show(Invocation run, JsonNode[] changes)
     {
         if (run.Of(Json))
         {
-            run.Screen.Raw(list);
+            run.Screen.Raw(JsonPaths.CopyOf(changes).ToJsonString(Unescaped));
             return;
         }
 
-        JsonNode[] changes = [.. JsonNode.Parse(list)!.AsArray().OfType<JsonNode>()];
         if (changes.Length == 0)
         {
             run.Screen.Line("The archive has no such changes.");

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.RegularExpressions;
 using Kv.Plugin.Clusters;
 using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
@@ -9,7 +10,7 @@ namespace Kv.Plugin.Commands;
 
 /// <summary>Runs <c>archive lost-writes</c> in a Job, on the archive of the cluster that a promotion has replaced.
 /// </summary>
-internal static class LostWritesCommand
+internal static partial class LostWritesCommand
 {
     private static readonly Option<int> Limit = ArchiveListing.CreateLimit(1000);
     private static readonly Option<bool> Json = Invocation.Flag("--json", "print a JSON array, with the values");
@@ -38,9 +39,17 @@ internal static class LostWritesCommand
         ArchiveListing listing =
             await ArchiveListing.ReadAsync(job, flags, run.Of(Json) ? ArchiveListing.IsJsonList : IsOfTable);
         foreach (string line in listing.Lines)
-            run.Screen.Raw(run.Of(Json) ? line : Screen.Clean(line));
+            run.Screen.Raw(run.Of(Json) ? line : WithPluginFlags(Screen.Clean(line)));
         return listing.ExitCode;
     }
+
+    /// <summary>Replaces kv-node's flag --to-revision in the last column with the plugin's flag --to. The row keeps its
+    /// width.</summary>
+    private static string WithPluginFlags(string row) =>
+        RevisionFlag().Replace(row, flag => $"--to={flag.Groups[1].Value}".PadRight(flag.Length));
+
+    [GeneratedRegex(@"--to-revision=(\d+)(?= *│$)")]
+    private static partial Regex RevisionFlag();
 
     private static bool IsOfTable(string line) => line is ['┌' or '│' or '├' or '└', ..];
 

@@ -19,7 +19,7 @@ internal static class RecoveryCommands
     private static readonly string[] NotCopied =
     [
         SpecField.Bootstrap, SpecField.Snapshots, SpecField.Archive, SpecField.Upgrade, SpecField.ClientService,
-        SpecField.Hibernated, SpecField.Paused, SpecField.DeletionProtection,
+        SpecField.Hibernated, SpecField.Paused, SpecField.DeletionProtection, SpecField.Standby,
     ];
 
     private static readonly Option<string?> Snapshot = Text("--snapshot", "the KvSnapshot to restore");
@@ -126,11 +126,8 @@ internal static class RecoveryCommands
         Array.ForEach(NotCopied, field => spec.Remove(field));
         spec.RemoveAt(SpecField.StorageResumeFrom);
         JsonObject source = moment is null
-            ? JsonPaths.Nest(SourceField.Name, snapshot.Name())
-            : JsonPaths.Nest(SourceField.Archive, moment.Of(cluster));
-        JsonNode? destination = snapshot.At(SnapshotField.Destination) ?? cluster.ArchiveDestination;
-        if (destination.At(DestinationField.Encryption) is not null)
-            source[SourceField.IdentitySecret] = cluster.IdentitySecret;
+            ? SourceOf(cluster, snapshot)
+            : await new ArchiveChoice(run, cluster, moment, asOf).BuildSourceAsync();
         if (asOf is not null)
             source[SourceField.BucketAsOf] = asOf;
         if (run.Of(NewRevision) is { } revision)
@@ -155,6 +152,15 @@ internal static class RecoveryCommands
             throw new PluginException(copy.Status.Text(StatusField.Message));
         run.Screen.Line($"{name} is ready. It has no backups of its own yet.", Tone.Good);
         return 0;
+    }
+
+    private static JsonObject SourceOf(ClusterView cluster, JsonNode? snapshot)
+    {
+        JsonObject source = JsonPaths.Nest(SourceField.Name, snapshot.Name());
+        JsonNode? destination = snapshot.At(SnapshotField.Destination) ?? cluster.ArchiveDestination;
+        if (destination.At(DestinationField.Encryption) is not null)
+            source[SourceField.IdentitySecret] = cluster.IdentitySecret;
+        return source;
     }
 
     private static async Task<int> RecoverAsync(Invocation run)

@@ -1,12 +1,15 @@
 using System.CommandLine;
+using Kv.Plugin.Clusters;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
+using Kv.Plugin.Sites;
 using static Kv.Plugin.Commands.Invocation;
 
 namespace Kv.Plugin.Commands;
 
 /// <summary>Runs <c>archive undo</c> in two Jobs. The first Job lists the changes, and after the user's confirmation
-/// the second Job writes them.</summary>
+/// the second Job writes them. If a promoted cluster's own archive lacks the moment, both Jobs read the archive of its
+/// old source instead.</summary>
 internal static class UndoCommand
 {
     private const int ExitConflicts = 3;
@@ -24,7 +27,7 @@ internal static class UndoCommand
 
     private static async Task<int> RunAsync(Invocation run)
     {
-        if (ArchiveMoment.Read(run) is not { } moment || moment is { Time: null, Revision: null, DeletedKey: null })
+        if (ArchiveMoment.Read(run) is not { } moment || moment.IsLatest)
             throw new PluginException("name a time or a revision with --to, or a key with --before-deletion-of");
         ArchiveJob job = await ArchiveJob.PrepareAsync(run, "undo");
         string[] flags =
@@ -33,15 +36,26 @@ internal static class UndoCommand
             .. moment.Flags,
         ];
         if (!run.Of(Prints))
-            return await UndoAsync(run, job, flags);
+            return await UndoAsync(run, job, flags, moment);
         run.Screen.Raw(job.Build(flags).ToString());
         return 0;
     }
 
-    private static async Task<int> UndoAsync(Invocation run, ArchiveJob job, string[] flags)
+    private static async Task<int> UndoAsync(Invocation run, ArchiveJob job, string[] flags, ArchiveMoment moment)
     {
         run.Screen.Line("Replaying the archive in a Job. The cluster does not change yet.");
-        (UndoOutput listing, string? failure) = await RunJobAsync(job, flags);
+        (UndoOutput listing, JobError? failure) = await RunJobAsync(job, flags);
+        if (failure is { MayBeInOlderArchive: true } && ChooseEarlier(job.Cluster, moment, failure) is { } earlier)
+        {
+            run.Screen.Line($"The archive of {run.Name} lacks that moment. Replaying {earlier.Title} in a Job.");
+            job = await ArchiveJob.PrepareAsync(run, "undo", earlier);
+            (listing, failure) = await RunJobAsync(job, flags);
+            if (failure is not null)
+                throw new PluginException($"nothing was written, because {earlier.Explain(failure)}");
+            if (moment.DeletedKey is not null)
+                run.Screen.Line(ArchiveMoment.EarlierDeletionWarning, Tone.Warning);
+        }
+
         if (failure is not null)
             throw new PluginException($"the Job has failed, and has written nothing: {failure}");
         if (listing.Point is { } point)
@@ -74,9 +88,27 @@ internal static class UndoCommand
         return result.Has("conflict", "too-large") ? ExitConflicts : 0;
     }
 
-    private static async Task<(UndoOutput Output, string? Failure)> RunJobAsync(ArchiveJob job, string[] flags)
+    /// <summary>Returns the archive to try after the cluster's own archive has turned out to lack the moment. Returns
+    /// null if the cluster was never promoted, and throws if the user must act before a Job can read that archive.
+    /// </summary>
+    private static EarlierArchive? ChooseEarlier(ClusterView cluster, ArchiveMoment moment, JobError failure)
     {
-        (string log, string? failure) = await job.RunAsync(flags, each => new UndoOutput(each).IsComplete);
+        string missing = $"nothing was written, because the archive lacks the moment: {failure.Text.TrimEnd('.')}.";
+        if (EarlierArchive.AdviceIfUnnamed(cluster) is { } advice)
+            throw new PluginException($"{missing} {advice}");
+        var earlier = EarlierArchive.Of(cluster);
+
+        // The image of an earlier release reads another cluster's archive only if the timeline is named.
+        if (earlier is null || failure.IsNotInArchive || moment.Timeline is not null)
+            return earlier;
+        throw new PluginException(
+            $"{missing} The moments before the promotion are in {earlier.Title}. Find yours with kubectl kv history " +
+            $"{cluster.Arguments}, and run the undo again with the flags --timeline and --to that it prints");
+    }
+
+    private static async Task<(UndoOutput Output, JobError? Failure)> RunJobAsync(ArchiveJob job, string[] flags)
+    {
+        (string log, JobError? failure) = await job.RunAsync(flags, each => new UndoOutput(each).IsComplete);
         return (new UndoOutput(log), failure);
     }
 

@@ -133,6 +133,7 @@ internal static class MomentField
     public static readonly string BeforeDeletionOf = PathOf(nameof(ArchiveMoment.BeforeDeletionOf));
     public static readonly string Cluster = PathOf(nameof(ArchiveMoment.Cluster));
     public static readonly string Destination = PathOf(nameof(ArchiveMoment.Destination));
+    public static readonly string Namespace = PathOf(nameof(ArchiveMoment.Namespace));
     public static readonly string Revision = PathOf(nameof(ArchiveMoment.Revision));
     public static readonly string Time = PathOf(nameof(ArchiveMoment.Time));
     public static readonly string Timeline = PathOf(nameof(ArchiveMoment.Timeline));

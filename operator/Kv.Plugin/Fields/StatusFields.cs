@@ -11,6 +11,7 @@ internal static class StatusField
     public static readonly string ArchiveOldKeys = PathOf(nameof(KvClusterStatus.Archive.OldKeys));
     public static readonly string ArchiveReplaced = PathOf(nameof(KvClusterStatus.Archive.Replaced));
     public static readonly string ArchiveReplacedBy = PathOf(nameof(KvClusterStatus.Archive.ReplacedBy));
+    public static readonly string ArchiveTakenOverFrom = PathOf(nameof(KvClusterStatus.Archive.TakenOverFrom));
     public static readonly string ArchiveTimeline = PathOf(nameof(KvClusterStatus.Archive.Timeline));
     public static readonly string AuthEnabled = PathOf(nameof(KvClusterStatus.Auth.Enabled));
     public static readonly string AuthManaged = PathOf(nameof(KvClusterStatus.Auth.Managed));
@@ -82,6 +83,14 @@ internal static class TimelineField
     public static readonly string Timeline = PathOf(nameof(KvTimelineStatus.Timeline));
     public static readonly string Until = PathOf(nameof(KvTimelineStatus.Until));
     public static readonly string UntilRevision = PathOf(nameof(KvTimelineStatus.UntilRevision));
+}
+
+/// <summary>The paths of fields within status.archive.takenOverFrom.</summary>
+internal static class PredecessorField
+{
+    public static readonly string Archive = PathOf(nameof(KvPredecessorStatus.Archive));
+    public static readonly string ClusterId = PathOf(nameof(KvPredecessorStatus.ClusterId));
+    public static readonly string Revision = PathOf(nameof(KvPredecessorStatus.Revision));
 }
 
 /// <summary>The paths of fields within an item of status.oldVolumes.</summary>

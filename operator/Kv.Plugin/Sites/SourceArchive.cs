@@ -18,6 +18,9 @@ internal sealed record SourceArchive(JsonNode Destination, string Namespace, str
     /// cluster.</summary>
     private static readonly string[] KeptFlags = ["--scratch", "--message-file"];
 
+    /// <summary>The archiver's flags with which it reaches its cluster.</summary>
+    private static readonly string[] ClusterFlags = ["--endpoints", "--cluster-id", "--cacert", "--cert", "--key"];
+
     /// <summary>The prefixes of the environment variables that give a pod access to a bucket, whether they come from a
     /// Secret or from a workload identity.</summary>
     private static readonly string[] StorePrefixes = ["AWS_", "S3_", "GOOGLE_", "GCS_", "AZURE_"];
@@ -25,6 +28,10 @@ internal sealed record SourceArchive(JsonNode Destination, string Namespace, str
     /// <summary>The service account with which a pod reads the archive. If it is null, the pod uses the namespace's
     /// default account.</summary>
     public string? ServiceAccount { get; private init; }
+
+    /// <summary>Whether a pod that reads this archive also connects to the archiver's cluster, as an undo must.
+    /// </summary>
+    public bool KeepsCluster { get; init; }
 
     public string Url => Kind switch
     {
@@ -61,12 +68,13 @@ internal sealed record SourceArchive(JsonNode Destination, string Namespace, str
             ServiceAccount = AccountOf(source, SpecField.ArchiveServiceAccountName),
         };
 
-    /// <summary>Changes a copy of the archiver's pod so that it uses this archive, and connects to no
-    /// cluster.</summary>
+    /// <summary>Changes a copy of the archiver's pod so that it uses this archive. The pod then connects to no cluster,
+    /// unless <see cref="KeepsCluster"/> is set.</summary>
     public void ApplyTo(JsonNode pod, JsonNode container)
     {
+        string[] keptNames = KeepsCluster ? [.. KeptFlags, .. ClusterFlags] : KeptFlags;
         IEnumerable<string> kept =
-            container.Items("args").Select(each => each.Text()).Where(flag => KeptFlags.Contains(flag.Split('=')[0]));
+            container.Items("args").Select(each => each.Text()).Where(flag => keptNames.Contains(flag.Split('=')[0]));
         string[] arguments = ["archive", "run", $"--to={Url}", .. kept, .. Flags()];
         container["args"] = new JsonArray([.. arguments.Select(each => (JsonNode)each)]);
         container["env"] = JsonPaths.CopyOf(container.Items("env").Where(IsOfNoStore).Concat(Variables()));
