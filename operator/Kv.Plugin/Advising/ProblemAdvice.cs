@@ -10,6 +10,11 @@ internal sealed record ProblemAdvice(string Reason, AdviceText Steps, AdviceText
 {
     private static readonly AdviceText CheckOperator = $"Check that the operator runs and watches this namespace.";
 
+    private static readonly AdviceText FollowAgain =
+        $"Do not promote this standby, because its source goes on without it. Make the standby follow again with " +
+        $"{Code("kubectl kv standby")}. If the source is in another Kubernetes cluster, name the source's context " +
+        $"with {Code("--context")} and the standby's with {Code("--to-context")}.";
+
     public static ProblemAdvice NoStatus { get; } = new(
         nameof(NoStatus),
         CheckOperator,
@@ -57,6 +62,18 @@ internal sealed record ProblemAdvice(string Reason, AdviceText Steps, AdviceText
             Reasons.SourceSilent,
             $"Check the source and its archiver. If it is lost, run {Code("kubectl kv promote NAME --force")}.",
             $"{Link("The source is lost", "backup/two-sites/source-lost.md")}"),
+        new(Reasons.SourceRestored, FollowAgain, $"{Runbook("KvClusterStandbyNotReady")}"),
+        new(Reasons.SourceRebuilt, FollowAgain, $"{Runbook("KvClusterStandbyNotReady")}"),
+        new(
+            Reasons.SourceReplaced,
+            $"Do not promote this standby, because another site has taken over, and both would take writes. Make the " +
+            $"standby follow the cluster that serves now with {Code("kubectl kv standby")}.",
+            $"{Runbook("KvClusterStandbyNotReady")}"),
+        new(
+            Reasons.OtherCluster,
+            $"Run {Code("kubectl kv status")} at the source. If the source began empty, restore its data first, as " +
+            $"its status advises. Then make the standby follow it with {Code("kubectl kv standby")}.",
+            $"{Runbook("KvClusterStandbyNotReady")}"),
         new(
             Reasons.SecretMissing,
             $"Create the Secret that the message names, or correct its name in the spec.",

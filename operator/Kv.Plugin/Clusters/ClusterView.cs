@@ -23,7 +23,7 @@ internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
 
     /// <summary>The flags that a suggested command needs to reach this cluster, because another namespace or site may
     /// have a cluster of the same name.</summary>
-    public string Scope => string.Join(' ', ["-n", Namespace, .. source?.QuotedFlags ?? []]);
+    public string Scope => ScopeIn(Namespace);
 
     /// <summary>The kubeconfig context from which the cluster was read. It is null for the current context.</summary>
     public string? Context => source?.Context;
@@ -31,6 +31,19 @@ internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
     /// <summary>The etcd cluster ID. It is empty until the cluster has formed, so it is also empty for a
     /// standby.</summary>
     public string Id => Status.Text(StatusField.ClusterId);
+
+    /// <summary>The ID of the cluster whose data a standby holds, or a promoted cluster has taken over. It is empty if
+    /// there is no such cluster.</summary>
+    public string SourceId => Status.Text(StatusField.StandbySourceId);
+
+    /// <summary>The name of the source that spec.standby names.</summary>
+    public string SourceName => Spec.At(SpecField.Standby).At(StandbyField.Cluster)?.Text() ?? Name;
+
+    /// <summary>The namespace of the source that spec.standby names.</summary>
+    public string SourceNamespace => Spec.At(SpecField.Standby).At(StandbyField.Namespace)?.Text() ?? Namespace;
+
+    /// <summary>The reason of a standby's condition Following.</summary>
+    public string FollowingReason => Condition(ConditionTypes.Following).Text("reason");
 
     /// <summary>The arguments that name this cluster in a suggested command, such as <c>demo -n shop</c>.</summary>
     public string Arguments => $"{Name} {Scope}";
@@ -118,6 +131,9 @@ internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
 
     /// <summary>Returns the label selector for the pods of a cluster's members.</summary>
     public static string PodsOf(string name) => $"{Names.AppName}={Names.AppNameValue},{Names.Cluster}={name}";
+
+    /// <summary>Returns the flags that a suggested command needs to reach a namespace at this cluster's site.</summary>
+    public string ScopeIn(string @namespace) => string.Join(' ', ["-n", @namespace, .. source?.QuotedFlags ?? []]);
 
     public JsonNode? Condition(string type) =>
         Array.Find(Status.Items(StatusField.Conditions), each => each.Text("type") == type);

@@ -10,6 +10,8 @@ namespace Kv.Plugin.Clusters;
 /// <summary>Finds what is wrong with a cluster, and chooses the advice for each problem.</summary>
 internal static class Diagnosis
 {
+    private const string Gap = nameof(StandbyState.Gap);
+
     /// <summary>A status that is older than this counts as stale, because a running operator renews each status every
     /// five minutes.</summary>
     private static readonly TimeSpan StatusAgeMax = TimeSpan.FromMinutes(6);
@@ -111,14 +113,20 @@ internal static class Diagnosis
             };
         }
 
-        bool isStoppedSource = reason == Reasons.Replaced && cluster.IsAsleep;
         return new Problem(title, message, ChooseAdvice(cluster, condition, reason), condition.IsSerious)
         {
-            Command = isStoppedSource
-                ? SiteHints.CommandToFollowFrom(cluster)
-                : NextCommands.For(reason, cluster.Name, cluster.Scope),
+            Command = ChooseCommand(cluster, reason),
         };
     }
+
+    private static string? ChooseCommand(ClusterView cluster, string reason) => reason switch
+    {
+        Reasons.Replaced when cluster.IsAsleep => SiteHints.CommandToFollowFrom(cluster),
+        Reasons.SourceReplaced => SiteHints.CommandToFollowSuccessor(cluster),
+        Reasons.SourceRestored or Reasons.SourceRebuilt or Reasons.OtherCluster or Gap when cluster.IsStandby =>
+            SiteHints.CommandToFollowAgain(cluster),
+        _ => NextCommands.For(reason, cluster.Name, cluster.Scope),
+    };
 
     /// <summary>Whether the operator would handle the problem by itself if the cluster were not paused.</summary>
     private static bool IsHeldUpByPause(ClusterView cluster, string reason) =>
@@ -171,6 +179,10 @@ internal static class Diagnosis
         if (type == ConditionTypes.ArchiveReady && reason == Reasons.Archiving)
             return true;
 
+        // If a standby has lost track of its source, both conditions have that reason, and one report is enough.
+        if (type == ConditionTypes.Promotable && reason == cluster.FollowingReason)
+            return true;
+
         bool isIdleOnPurpose = cluster.IsAsleep || cluster.IsStandby;
         if (isIdleOnPurpose && reason is Reasons.Suspended or Reasons.Standby)
             return true;
@@ -202,6 +214,7 @@ internal static class Diagnosis
             "First cure the faults of the pods below, which needs no recovery. Then look at the status again.",
         Reasons.Sealed when cluster.IsSealed =>
             "Check the standby's status. Then run the switchover again, to finish it or with --call-off.",
+        Gap when cluster.IsStandby => Advice.For(Reasons.SourceRestored),
         Reasons.TooFewMembers when cluster.Spec.Number(SpecField.Replicas) >= 3 =>
             "Wait for the missing members to join. If a pod is Pending, give it a node.",
         Reasons.TooFewMembers => "Run at least three members.",

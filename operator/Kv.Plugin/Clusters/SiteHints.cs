@@ -1,5 +1,3 @@
-using System.Text.Json.Nodes;
-using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Clusters;
@@ -19,19 +17,37 @@ internal static class SiteHints
 
     /// <summary>Builds the command that makes the old source a standby of a promoted cluster. The command has a
     /// placeholder for the old source's context, because the promoted cluster does not know that context.</summary>
-    public static string CommandToBeFollowed(ClusterView promoted)
-    {
-        JsonNode? old = promoted.Spec.At(SpecField.Standby);
-        return $"kubectl kv standby {promoted.Arguments} --to-context=OLD-SITE" + FlagsFor(
-            promoted, old.At(StandbyField.Namespace)?.Text() ?? promoted.Namespace,
-            old.At(StandbyField.Cluster)?.Text() ?? promoted.Name);
-    }
+    public static string CommandToBeFollowed(ClusterView promoted) =>
+        $"kubectl kv standby {promoted.Arguments} --to-context=OLD-SITE" +
+        FlagsFor(promoted, promoted.SourceNamespace, promoted.SourceName);
 
     /// <summary>Builds the command that makes a replaced cluster a standby of its successor. The command has
     /// placeholders, because the replaced cluster does not know where its successor runs.</summary>
     public static string CommandToFollowFrom(ClusterView replaced) =>
         $"kubectl kv standby {replaced.Name} --context=NEW-SITE -n ITS-NAMESPACE " +
-        $"--to-context={Kubectl.Quote(replaced.Context ?? "THIS-SITE")} --to-namespace={replaced.Namespace}";
+        $"{ContextFlagOf(replaced)} --to-namespace={replaced.Namespace}";
+
+    /// <summary>Builds the command that makes a standby follow the cluster that its spec.standby names. A source with
+    /// the standby's own name and namespace must be in another context, for which the command has a placeholder.
+    /// </summary>
+    public static string CommandToFollowAgain(ClusterView standby)
+    {
+        (string @namespace, string name) = (standby.SourceNamespace, standby.SourceName);
+        if (name == standby.Name && @namespace == standby.Namespace)
+            return $"kubectl kv standby {name} -n {@namespace} --context=SOURCE-SITE {ContextFlagOf(standby)}";
+        return $"kubectl kv standby {name} {standby.ScopeIn(@namespace)}" +
+            (standby.Namespace == @namespace ? "" : $" --to-namespace={standby.Namespace}") +
+            (standby.Name == name ? "" : $" --to-cluster={standby.Name}");
+    }
+
+    /// <summary>Builds the command that makes a standby follow the cluster that has replaced its source. The command
+    /// has placeholders, because the standby does not know where that cluster runs.</summary>
+    public static string CommandToFollowSuccessor(ClusterView standby) =>
+        $"kubectl kv standby NEW-SOURCE --context=NEW-SITE -n ITS-NAMESPACE {ContextFlagOf(standby)} " +
+        $"--to-namespace={standby.Namespace} --to-cluster={standby.Name}";
+
+    private static string ContextFlagOf(ClusterView standby) =>
+        $"--to-context={Kubectl.Quote(standby.Context ?? "THIS-SITE")}";
 
     private static string FlagsFor(ClusterView source, string @namespace, string name) =>
         (@namespace == source.Namespace ? "" : $" --to-namespace={@namespace}") +

@@ -9,9 +9,9 @@ using Kv.Plugin.Sites;
 
 namespace Kv.Plugin.Commands;
 
-/// <summary>Gives a running cluster a standby, which is either a new cluster or the cluster's old source. Apart from
-/// the standby's own KvCluster, the command changes no existing object. Each step is skipped once it is done, so the
-/// command can be interrupted and run again.</summary>
+/// <summary>Gives a running cluster a standby, which is a new cluster, the cluster's old source, or an existing
+/// standby that has lost track of it. Apart from the standby's own KvCluster, the command changes no existing object.
+/// Each step is skipped once it is done, so the command can be interrupted and run again.</summary>
 internal sealed class StandbyCommand(ClusterChange source, ClusterChange standby, StandbyPlan plan)
 {
     /// <summary>How long to wait for an old source to stop its members and set its volumes aside. The wait needs a
@@ -35,7 +35,7 @@ internal sealed class StandbyCommand(ClusterChange source, ClusterChange standby
 
     public static Subcommand It { get; } = Subcommand.Of(
         "standby",
-        "Creates a standby of a running cluster, or makes the old source one",
+        "Creates a standby of a running cluster, or makes its old source or an existing standby follow it",
         [
             Invocation.Cluster, .. OtherSite.Options, .. Choices, OtherSite.Print, SecretsOnly, Invocation.Yes,
             Invocation.Minutes,
@@ -84,10 +84,10 @@ internal sealed class StandbyCommand(ClusterChange source, ClusterChange standby
 
     private async Task CarryOutAsync()
     {
-        Screen.Line(plan.Summary, Tone.Strong);
+        PlanList.Write(Screen, string.Join('\n', plan.Summary));
         Show(plan.Copies);
         foreach (string warning in plan.Warnings)
-            Screen.Line($"Warning: {warning}", Tone.Warning);
+            Screen.Item($"Warning: {warning}", Tone.Warning);
         RequireFound(plan.Copies);
 
         // A dry run comes first, so that no Secret is copied for a KvCluster that the API server would reject.
@@ -99,14 +99,32 @@ internal sealed class StandbyCommand(ClusterChange source, ClusterChange standby
         // Wait for the source's archive. Until the source has stored its first base snapshot there, the standby could
         // follow an earlier cluster whose archive is in the same folder.
         if (await ConditionWait.ForArchiveAsync(source) is { } unready)
-            throw new PluginException($"the source's archive is not ready, so nothing was changed. {Why(unready)}");
+        {
+            throw new PluginException(
+                $"the source's archive is not ready, so nothing was changed. {Why(unready)} To see what to do, run " +
+                $"kubectl kv status {plan.Source.Arguments}");
+        }
+
         await CreateAsync(plan.Copies);
         if (plan.Kind == TargetKind.NewSite)
             await standby.Kubectl.CreateAsync(plan.Manifest);
         if (plan.Kind == TargetKind.OldSource)
             await SetAsideAsync();
         await EndHibernationAsync();
+        if (plan.Redirection is { } redirection)
+            RequireMet(await new StandbyRedirector(source, standby, plan).RunAsync(redirection));
         await AwaitPromotableAsync();
+    }
+
+    /// <param name="unmet">The condition for which the command has waited in vain; null if there is none.</param>
+    private void RequireMet(JsonNode? unmet)
+    {
+        if (unmet is not null)
+        {
+            throw new PluginException(
+                $"{standby.Title} is not ready to take over. {Why(unmet)} The operator keeps trying. Correct the " +
+                "cause, and run this command again");
+        }
     }
 
     private void Show(IReadOnlyList<ObjectCopy> copies)
@@ -180,12 +198,7 @@ internal sealed class StandbyCommand(ClusterChange source, ClusterChange standby
         JsonNode? unmet = await ConditionWait.ForStandbyAsync(standby);
         if (unmet.Text("reason") == Reasons.OtherCluster && await TryNameTimelineAsync())
             unmet = await ConditionWait.ForStandbyAsync(standby);
-        if (unmet is not null)
-        {
-            throw new PluginException(
-                $"{standby.Title} is not ready to take over. {Why(unmet)} The operator keeps trying. Correct the " +
-                "cause, and run this command again");
-        }
+        RequireMet(unmet);
 
         ClusterView ready = await standby.ReadAsync();
         StandbyChecks.RequireStandbyOf(plan.Source, ready);

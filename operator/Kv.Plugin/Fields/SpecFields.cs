@@ -11,6 +11,7 @@ internal static class ClusterField
     public static readonly string ObservedGeneration = PathOf(nameof(V1KvCluster.Status.ObservedGeneration));
     public static readonly string Paused = PathOf(nameof(V1KvCluster.Spec.Paused));
     public static readonly string PodMetadataAnnotations = PathOf(nameof(V1KvCluster.Spec.PodMetadata.Annotations));
+    public static readonly string StandbySetAside = PathOf(nameof(V1KvCluster.Spec.Standby.SetAside));
     public static readonly string StandbyTimeline = PathOf(nameof(V1KvCluster.Spec.Standby.Timeline));
 }
 
@@ -115,6 +116,7 @@ internal static class StandbyField
     public static readonly string Namespace = PathOf(nameof(StandbySpec.Namespace));
     public static readonly string ServiceAccountName = PathOf(nameof(StandbySpec.ServiceAccountName));
     public static readonly string SetAside = PathOf(nameof(StandbySpec.SetAside));
+    public static readonly string Timeline = PathOf(nameof(StandbySpec.Timeline));
 }
 
 /// <summary>The paths of fields within spec.bootstrap.fromSnapshot.</summary>

@@ -7,6 +7,7 @@ namespace Kv.Plugin.Fields;
 internal static class StatusField
 {
     public static readonly string Archive = PathOf(nameof(KvClusterStatus.Archive));
+    public static readonly string ArchiveEarlierLife = PathOf(nameof(KvClusterStatus.Archive.EarlierLife));
     public static readonly string ArchiveEarlierTimelines = PathOf(nameof(KvClusterStatus.Archive.EarlierTimelines));
     public static readonly string ArchiveOldKeys = PathOf(nameof(KvClusterStatus.Archive.OldKeys));
     public static readonly string ArchiveReplaced = PathOf(nameof(KvClusterStatus.Archive.Replaced));
@@ -18,6 +19,7 @@ internal static class StatusField
     public static readonly string AuthMessage = PathOf(nameof(KvClusterStatus.Auth.Message));
     public static readonly string ClusterId = PathOf(nameof(KvClusterStatus.ClusterId));
     public static readonly string Conditions = PathOf(nameof(KvClusterStatus.Conditions));
+    public static readonly string CopiedAt = PathOf(nameof(KvClusterStatus.CopiedAt));
     public static readonly string FailedRollout = PathOf(nameof(KvClusterStatus.FailedRollout));
     public static readonly string HibernationStep = PathOf(nameof(KvClusterStatus.Hibernation.Step));
     public static readonly string Image = PathOf(nameof(KvClusterStatus.Image));
@@ -33,6 +35,7 @@ internal static class StatusField
     public static readonly string ReadyReplicas = PathOf(nameof(KvClusterStatus.ReadyReplicas));
     public static readonly string Recovery = PathOf(nameof(KvClusterStatus.Recovery));
     public static readonly string Release = PathOf(nameof(KvClusterStatus.Release));
+    public static readonly string RestoredFrom = PathOf(nameof(KvClusterStatus.RestoredFrom));
     public static readonly string RestoredFromIdentitySecret =
         PathOf(nameof(KvClusterStatus.RestoredFrom.IdentitySecret));
     public static readonly string SealCalledOff = PathOf(nameof(KvClusterStatus.Seal.CalledOff));
@@ -47,6 +50,7 @@ internal static class StatusField
     public static readonly string StandbyAsOf = PathOf(nameof(KvClusterStatus.Standby.AsOf));
     public static readonly string StandbyRevision = PathOf(nameof(KvClusterStatus.Standby.Revision));
     public static readonly string StandbySourceId = PathOf(nameof(KvClusterStatus.Standby.SourceId));
+    public static readonly string StandbyTimeline = PathOf(nameof(KvClusterStatus.Standby.Timeline));
     public static readonly string Tls = PathOf(nameof(KvClusterStatus.Tls));
     public static readonly string TlsClientMode = PathOf(nameof(KvClusterStatus.Tls.Client.Mode));
     public static readonly string TlsPeerMode = PathOf(nameof(KvClusterStatus.Tls.Peer.Mode));
@@ -78,6 +82,7 @@ internal static class MemberField
 /// for the current timeline.</summary>
 internal static class TimelineField
 {
+    public static readonly string ClusterId = PathOf(nameof(KvTimelineStatus.ClusterId));
     public static readonly string From = PathOf(nameof(KvTimelineStatus.From));
     public static readonly string FromRevision = PathOf(nameof(KvTimelineStatus.FromRevision));
     public static readonly string Timeline = PathOf(nameof(KvTimelineStatus.Timeline));

@@ -30,6 +30,14 @@ internal sealed class Screen(TextWriter output, TextReader input, int width, boo
             output.WriteLine(new string(' ', indent) + Paint(line, tone));
     }
 
+    /// <summary>Writes an item of a list. If the item takes several lines, all but the first are indented.</summary>
+    public void Item(string text, Tone tone)
+    {
+        const string Indent = "  ";
+        foreach ((int index, string line) in Wrap(text, width - Indent.Length).Index())
+            output.WriteLine((index == 0 ? "" : Indent) + Paint(line, tone));
+    }
+
     /// <summary>Writes a command in a form that can be pasted into a shell. A long command continues on the next line
     /// after a backslash.</summary>
     public void Command(string command)

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Kv.Operator.Api;
 using Kv.Plugin.Advising;
 using Kv.Plugin.Clusters;
+using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Sites;
@@ -13,16 +14,46 @@ internal static class ConditionWait
 {
     private const string NoStatus = nameof(ProblemAdvice.NoStatus);
 
+    /// <summary>How long the source's archiver may fail to run. The source has been serving, so its archiver is not
+    /// waiting for a first image or node, as the pods of a new standby may be.</summary>
+    private static readonly TimeSpan ArchiverDownMax = TimeSpan.FromSeconds(5);
+
     /// <summary>Waits for the source's archive. Returns null once the archive is ready, and otherwise the condition
     /// that says why the archive is not ready.</summary>
-    public static Task<JsonNode?> ForArchiveAsync(ClusterChange source) =>
-        RunAsync(source, cluster => FirstUnmet(cluster, ConditionTypes.ArchiveReady));
+    public static Task<JsonNode?> ForArchiveAsync(ClusterChange source) => RunAsync(
+        source,
+        cluster => FirstUnmet(cluster, ConditionTypes.ArchiveReady),
+        reason => reason == Reasons.PodNotRunning ? ArchiverDownMax : PatienceFor(reason));
+
+    /// <summary>Waits until a standby has data of the given source and timeline. Returns null once it has, and
+    /// otherwise the condition that says why not.</summary>
+    /// <param name="endsOnRefusal">Whether the wait ends as soon as the standby refuses the timeline. Otherwise such a
+    /// reason may still be the one from before the spec was changed.</param>
+    public static Task<JsonNode?> ForTimelineAsync(
+        ClusterChange standby, string sourceId, long? timeline, bool endsOnRefusal)
+    {
+        return RunAsync(
+            standby,
+            FindUnmet,
+            reason => endsOnRefusal && Redirection.IsRefusal(reason) ? TimeSpan.Zero : PatienceFor(reason));
+
+        JsonNode? FindUnmet(ClusterView cluster)
+        {
+            bool hasOlderTimeline = cluster.Status.Number(StatusField.StandbyTimeline) < timeline;
+            if (cluster.IsObserved && cluster.SourceId == sourceId && !hasOlderTimeline)
+                return null;
+            if (cluster.IsObserved && cluster.Says(ConditionTypes.SpecValid, "False"))
+                return cluster.Condition(ConditionTypes.SpecValid);
+            return FirstUnmet(cluster, ConditionTypes.Following) ??
+                new JsonObject { ["reason"] = NoStatus, ["message"] = "The standby still has its earlier data." };
+        }
+    }
 
     /// <summary>Waits for a standby. Returns null once the standby follows its source and can be promoted, and
     /// otherwise the condition that says why not.</summary>
     public static async Task<JsonNode?> ForStandbyAsync(ClusterChange standby)
     {
-        if (await RunAsync(standby, FindProblem) is { } unmet)
+        if (await RunAsync(standby, FindProblem, PatienceFor) is { } unmet)
             return unmet;
 
         // A Job tests whether the standby could write a notice into its source's archive. A failure only adds a
@@ -43,7 +74,8 @@ internal static class ConditionWait
         return FirstUnmet(standby, ConditionTypes.Following, ConditionTypes.Promotable);
     }
 
-    private static async Task<JsonNode?> RunAsync(ClusterChange change, Func<ClusterView, JsonNode?> findUnmet)
+    private static async Task<JsonNode?> RunAsync(
+        ClusterChange change, Func<ClusterView, JsonNode?> findUnmet, Func<string, TimeSpan> patienceFor)
     {
         var unchanged = Stopwatch.StartNew();
         string reason = "";
@@ -56,7 +88,7 @@ internal static class ConditionWait
             if (unmet.Text("reason") != reason)
                 unchanged.Restart();
             reason = unmet.Text("reason");
-            return unchanged.Elapsed > PatienceFor(reason);
+            return unchanged.Elapsed > patienceFor(reason);
         }
     }
 
@@ -67,9 +99,13 @@ internal static class ConditionWait
         if (reason is Reasons.Starting or Reasons.CatchingUp or Reasons.Behind)
             return TimeSpan.MaxValue;
 
-        // In these states, a pod may be waiting for its image or for a new node.
+        // In these states, a pod may be waiting for its image or for a new node. The last three stay in the status
+        // until the standby's pod has restarted with a changed spec.
         string[] awaitingPod =
-            [Reasons.PodNotRunning, Reasons.MemberUntried, Reasons.ArchiveUntried, Reasons.NoData, NoStatus];
+        [
+            Reasons.PodNotRunning, Reasons.MemberUntried, Reasons.ArchiveUntried, Reasons.NoData, NoStatus,
+            Reasons.SourceRestored, Reasons.SourceRebuilt, Reasons.SourceReplaced,
+        ];
         return TimeSpan.FromMinutes(awaitingPod.Contains(reason) ? 5 : 1);
     }
 

@@ -20,7 +20,7 @@ internal sealed class SecretCopies(SiteReader sites, ClusterView source, string 
     /// <summary>Compares the objects of both sites, and returns an entry for each object that the standby
     /// needs.</summary>
     /// <param name="mayRename">Whether a copy may get another name than the spec has. This is false for an existing
-    /// standby, whose spec.standby must stay as it is.</param>
+    /// standby that goes on reading the same archive.</param>
     /// <param name="credentials">The Secret with which the standby reads the source's archive. It is null if the user
     /// has named none.</param>
     public async Task<IReadOnlyList<ObjectCopy>> ListAsync(bool mayRename, string? credentials)

@@ -11,7 +11,7 @@ internal enum TargetKind
     /// <summary>The second site has no KvCluster of that name.</summary>
     NewSite,
 
-    /// <summary>The second site already has the standby, perhaps from an interrupted run.</summary>
+    /// <summary>The second site already has a standby, which may need a <see cref="Redirection"/>.</summary>
     Standby,
 
     /// <summary>The second site has a cluster with data, whose volumes must be set aside before it becomes a
@@ -49,11 +49,13 @@ internal static class StandbyChecks
             throw new PluginException($"{target.Arguments} is being promoted or restored. Wait until that has ended");
         if (target.Id == "")
         {
-            RequireStandbyOf(source, target);
+            if (target.Spec.At(SpecField.Standby) is null)
+                throw new PluginException($"{target.Arguments} exists, and is not a standby. Use another --to-cluster");
+            Redirection.RefuseEmptySource(source, target);
             return TargetKind.Standby;
         }
 
-        if (target.Status.Text(StatusField.StandbySourceId) == source.Id)
+        if (target.SourceId == source.Id)
         {
             throw new PluginException(
                 $"{target.Arguments} has replaced {source.Arguments}, so it is the one to follow. Run " +
@@ -65,15 +67,14 @@ internal static class StandbyChecks
         return hasStopped ? TargetKind.OldSource : throw new PluginException(WhyNotStopped(source, target));
     }
 
+    /// <summary>Throws if a standby has begun with the data of another cluster than the source.</summary>
     public static void RequireStandbyOf(ClusterView source, ClusterView target)
     {
-        if (target.Spec.At(SpecField.Standby) is null)
-            throw new PluginException($"{target.Arguments} exists, and is not a standby. Use another --to-cluster");
-        if (target.Status.Text(StatusField.StandbySourceId) is { Length: > 0 } followed && followed != source.Id)
+        if (target.SourceId is { Length: > 0 } followed && followed != source.Id)
         {
             throw new PluginException(
-                $"{target.Arguments} has the data of the cluster {followed}, but the source is {source.Id}. Run " +
-                $"kubectl kv status {target.Arguments}, or use another --to-cluster");
+                $"{target.Arguments} has the data of the cluster {followed}, but the source is {source.Id}. To make it " +
+                "follow that source, run this command again");
         }
     }
 
@@ -87,7 +88,7 @@ internal static class StandbyChecks
         if (target.IsSealed)
             return $"{target.Arguments} is sealed for a switchover. Finish that, or call it off";
         string stop = $"Stop it with kubectl kv hibernate {target.Arguments}, and run this command again";
-        return source.Status.Text(StatusField.StandbySourceId) == target.Id
+        return source.SourceId == target.Id
             ? $"{target.Arguments} still takes writes, because the promoted cluster has not been able to mark it " +
                 $"as replaced. {stop}"
             : $"{target.Arguments} serves, and has not seen a mark that it was replaced. If it has just returned " +

@@ -13,12 +13,13 @@ internal sealed class StandbyManifests(YamlOutput output, StandbyPlan plan)
     /// <param name="command">The user's command, without --print.</param>
     public void Print(string command)
     {
-        output.Comment(plan.Summary);
+        foreach (string line in plan.Summary)
+            output.Comment(line);
         foreach (string warning in plan.Warnings)
             output.Comment($"Warning: {warning}");
         PrintSecrets(command);
         output.Comment();
-        if (plan.Kind == TargetKind.OldSource)
+        if (plan.NeedsPatch)
         {
             output.Comment("The KvCluster below changes only in these fields. Remove those that are null.");
             output.Fragment(plan.Patch);

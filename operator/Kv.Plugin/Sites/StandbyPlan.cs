@@ -23,7 +23,13 @@ internal sealed record StandbyPlan(ClusterView Source, ClusterView Target, Targe
 
     public IReadOnlyList<string> Warnings { get; private init; } = [];
 
-    public bool ChangesAnything => Kind != TargetKind.Standby || Target.Spec.IsTrue(SpecField.Hibernated) ||
+    /// <summary>How an existing standby must change to follow the source. It is null if no change is needed.</summary>
+    public Redirection? Redirection { get; private init; }
+
+    /// <summary>Whether the plan changes the spec of an existing KvCluster.</summary>
+    public bool NeedsPatch => Kind == TargetKind.OldSource || Redirection is not null;
+
+    public bool ChangesAnything => Kind == TargetKind.NewSite || NeedsPatch || Target.Spec.IsTrue(SpecField.Hibernated) ||
         Copies.Any(each => each.State == CopyState.ToCreate);
 
     public JsonObject Manifest
@@ -39,16 +45,24 @@ internal sealed record StandbyPlan(ClusterView Source, ClusterView Target, Targe
     /// <summary>The merge patch that gives an existing KvCluster the planned spec.</summary>
     public JsonObject Patch => JsonPaths.Nest("spec", JsonPaths.PatchBetween(Target.Spec!.AsObject(), Spec));
 
-    public string Summary => Kind switch
+    /// <summary>The lines of the plan that the user confirms, without the warnings.</summary>
+    public IEnumerable<string> Summary => Kind switch
     {
         TargetKind.NewSite =>
-            $"{Target.Arguments} will be a new standby of {Source.Arguments}, with the same settings. It follows " +
-            $"the archive in {SiteBucket.Describe(Source.ArchiveDestination)}. The source does not change.",
+        [
+            $"Result: {Target.Arguments} will be a new standby of {Source.Arguments}, with the same settings. It " +
+                $"follows the archive in {SiteBucket.Describe(Source.ArchiveDestination)}.",
+            "Kept: The source does not change.",
+        ],
         TargetKind.OldSource =>
-            $"{Target.Arguments} will stop being the cluster {Target.Id}, and become a standby of " +
-            $"{Source.Arguments}. Its volumes are set aside, and kept until you delete them. It keeps its own " +
-            "settings, and gets a new volume.",
-        _ => $"{Target.Arguments} is a standby already, and keeps its settings.",
+        [
+            $"Result: {Target.Arguments} will stop being the cluster {Target.Id}, and become a standby of " +
+                $"{Source.Arguments}.",
+            "Kept: Its settings stay. Its volumes are set aside, and kept until you delete them.",
+            "Next: The standby gets a new volume, and fetches the source's data.",
+        ],
+        _ => Redirection?.Describe(Source, Target) ??
+            [$"Result: {Target.Arguments} is a standby already, and keeps its settings."],
     };
 
     public static async Task<StandbyPlan> MakeAsync(
@@ -59,17 +73,24 @@ internal sealed record StandbyPlan(ClusterView Source, ClusterView Target, Targe
         var target = new ClusterView(found ?? ManifestOf(name, sites.To.Namespace!), sites.To);
         JsonNode[] restores = target.IsSealed ? (await sites.From.GetAsync(ClusterView.Restores)).Items("items") : [];
         TargetKind kind = found is null ? TargetKind.NewSite : StandbyChecks.Classify(source, target, restores);
+        Redirection? redirection = kind == TargetKind.Standby ? Redirection.Find(source, target) : null;
         JsonObject spec = kind switch
         {
             TargetKind.NewSite => StandbySpecs.OfNewSite(source, target, choices.Bucket, choices.StorageClass),
             TargetKind.OldSource => StandbySpecs.OfOldSource(source, target),
+            _ when redirection is not null => StandbySpecs.OfRedirected(source, target, redirection),
             _ => target.Spec!.DeepClone().AsObject(),
         };
 
+        bool getsNewFolder = kind != TargetKind.Standby || redirection is { KeepsFolder: false };
         IReadOnlyList<ObjectCopy> secrets = await new SecretCopies(sites, source, name, spec)
-            .ListAsync(mayRename: kind != TargetKind.Standby, choices.Credentials);
+            .ListAsync(mayRename: getsNewFolder, choices.Credentials);
         UserCopies users = await UserCopies.ListAsync(sites, source.Name, name);
-        var plan = new StandbyPlan(source, target, kind, spec) { Copies = [.. secrets, .. users.Copies] };
+        var plan = new StandbyPlan(source, target, kind, spec)
+        {
+            Copies = [.. secrets, .. users.Copies],
+            Redirection = redirection,
+        };
         return plan with { Warnings = [.. StandbyWarnings.Of(plan, choices, users.Surplus)] };
     }
 

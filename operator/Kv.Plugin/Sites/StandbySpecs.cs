@@ -64,9 +64,32 @@ internal static class StandbySpecs
         spec.RemoveAt(SpecField.StorageResumeFrom);
         if (!target.IsReplaced)
             spec[SpecField.Hibernated] = true;
+        JsonObject standby = FollowingFromExistingSite(source, target);
+        standby[StandbyField.SetAside] = target.Id;
+        spec[SpecField.Standby] = standby;
+        return spec;
+    }
 
-        // If the old source has followed this bucket before, it keeps the credentials from that time, because they work
-        // at its own site.
+    /// <summary>Builds the spec that makes an existing standby follow the source's present timeline.</summary>
+    public static JsonObject OfRedirected(ClusterView source, ClusterView target, Redirection redirection)
+    {
+        JsonObject spec = target.Spec!.DeepClone().AsObject();
+        if (!redirection.KeepsFolder)
+            spec[SpecField.Standby] = FollowingFromExistingSite(source, target);
+        JsonNode standby = spec[SpecField.Standby]!;
+        if (source.Status.Number(StatusField.ArchiveTimeline) is { } timeline)
+            standby[StandbyField.Timeline] = timeline;
+        if (redirection.Way == RedirectionWay.NewVolume)
+            standby[StandbyField.SetAside] = target.SourceId;
+        else if (target.Spec.At(SpecField.StandbySetAside) is { } earlier)
+            standby[StandbyField.SetAside] = earlier.DeepClone();
+        return spec;
+    }
+
+    /// <summary>Builds spec.standby for a site that already has a KvCluster. If that site has followed the source's
+    /// bucket before, it keeps the credentials from that time, because they are known to work there.</summary>
+    private static JsonObject FollowingFromExistingSite(ClusterView source, ClusterView target)
+    {
         JsonNode? earlier = target.Spec.At(SpecField.Standby);
         JsonObject standby = Following(source, target, settingsFrom: earlier);
         if (SiteBucket.IsSame(earlier.At(StandbyField.Destination), source.ArchiveDestination) &&
@@ -75,12 +98,11 @@ internal static class StandbySpecs
             SiteBucket.StoreOf(standby[StandbyField.Destination])![StoreField.CredentialsSecret] = secret.DeepClone();
         }
 
-        JsonNode? account = earlier.At(StandbyField.ServiceAccountName) ?? spec.At(SpecField.ArchiveServiceAccountName);
+        JsonNode? account =
+            earlier.At(StandbyField.ServiceAccountName) ?? target.Spec.At(SpecField.ArchiveServiceAccountName);
         if (account is not null)
             standby[StandbyField.ServiceAccountName] = account.DeepClone();
-        standby[StandbyField.SetAside] = target.Id;
-        spec[SpecField.Standby] = standby;
-        return spec;
+        return standby;
     }
 
     private static JsonObject Following(ClusterView source, ClusterView target, JsonNode? settingsFrom)

@@ -69,6 +69,14 @@ internal static class StandbyWarnings
                 $"values. If they have the annotation {Names.Seal}, remove it.";
         }
 
+        if (plan.Redirection is not null && hasHelm)
+            yield return "Helm manages this standby. Afterwards, copy its new spec.standby into its values.";
+        if (plan.Redirection is { KeepsFolder: false } && !ContinuesDataOfStandby(plan))
+        {
+            yield return $"Nothing shows that {plan.Source.Arguments} has taken over from the standby's present " +
+                $"source, the cluster {plan.Target.SourceId}. If that cluster still serves, it loses its standby.";
+        }
+
         if (plan.Kind == TargetKind.OldSource && !WasReplacedBySource(plan))
         {
             yield return $"Nothing shows that {plan.Source.Arguments} has replaced this cluster. Make sure that it " +
@@ -85,7 +93,13 @@ internal static class StandbyWarnings
         return JsonNode.DeepEquals(present, wanted);
     }
 
+    private static bool ContinuesDataOfStandby(StandbyPlan plan)
+    {
+        string held = plan.Target.SourceId;
+        return held == "" || held == plan.Source.Id || held == plan.Source.SourceId;
+    }
+
     private static bool WasReplacedBySource(StandbyPlan plan) =>
         plan.Target.IsReplaced || plan.Target.IsSealed ||
-        plan.Source.Status.Text(StatusField.StandbySourceId) == plan.Target.Id;
+        plan.Source.SourceId == plan.Target.Id;
 }

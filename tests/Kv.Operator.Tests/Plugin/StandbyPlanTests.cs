@@ -70,7 +70,7 @@ public sealed class StandbyPlanTests
     [InlineData("{}", """{"clusterId":"b2"}""", "has not seen a mark")]
     [InlineData("{}", """{"clusterId":"c3"}""", "mark it as replaced. Stop it with kubectl kv hibernate west -n prod")]
     [InlineData("""{"hibernated":true}""", """{"clusterId":"b2","standby":{"sourceId":"e1"}}""", "the one to follow")]
-    [InlineData("""{"standby":{}}""", """{"standby":{"sourceId":"f6"}}""", "has the data of the cluster f6")]
+    [InlineData("""{"standby":{}}""", """{"standby":{"sourceId":"f6"}}""", "Standby")]
     [InlineData("""{"standby":{}}""", """{"recovery":{}}""", "is being promoted")]
     [InlineData("{}", "{}", "is not a standby")]
     public void Only_a_cluster_that_has_stopped_gives_way(string spec, string status, string outcome)

@@ -1,0 +1,38 @@
+using System.Text.RegularExpressions;
+
+namespace Kv.Plugin.Screens;
+
+/// <summary>Prints a plan as a short list. Each line of a plan begins with one of the labels "Result", "Lost", "Kept",
+/// "Next" and "Warning", followed by a colon. An operator of an earlier release writes one paragraph without labels,
+/// which becomes a list of its sentences.</summary>
+internal static partial class PlanList
+{
+    public static string[] ItemsOf(string plan)
+    {
+        string[] lines = plan.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        return lines is [var paragraph] && !Label().IsMatch(paragraph)
+            ? [.. SentenceBreak().Split(paragraph).Select(sentence => $"- {sentence}")]
+            : lines;
+    }
+
+    public static void Write(Screen screen, string plan)
+    {
+        foreach (string item in ItemsOf(plan))
+            screen.Item(item, ToneOf(item));
+    }
+
+    // A sentence without a label may describe a loss, so it is shown like one.
+    private static Tone ToneOf(string item) => Label().Match(item).Groups[1].Value switch
+    {
+        "Result" => Tone.Strong,
+        "Kept" or "Next" => Tone.Plain,
+        "Warning" => Tone.Warning,
+        _ => Tone.Bad,
+    };
+
+    [GeneratedRegex("^(Result|Lost|Kept|Next|Warning): ")]
+    private static partial Regex Label();
+
+    [GeneratedRegex(@"(?<=\.) (?=[A-Z])")]
+    private static partial Regex SentenceBreak();
+}
