@@ -50,9 +50,18 @@ internal sealed record ProblemAdvice(string Reason, AdviceText Steps, AdviceText
         $"Follow the message, or correct {Code("spec.auth")}.",
         $"{Link("Turn authentication on", "security/users.md#turn-authentication-on-and-off")}");
 
+    public static ProblemAdvice BeganEmpty { get; } = new(
+        nameof(BeganEmpty),
+        $"If this cluster should have that data, stop its clients and restore the data, which discards the writes " +
+        $"since the cluster began. If it is meant to begin empty, nothing needs to be done.",
+        $"{Link("Snapshots of an earlier cluster", "backup/snapshots.md#snapshots-of-an-earlier-cluster")}");
+
     /// <summary>The problems that the plugin finds by itself, and that no condition reports.</summary>
     public static IReadOnlyList<ProblemAdvice> FoundByPlugin { get; } =
-        [NoStatus, StaleStatus, PodsNotReady, FileDamaged, MemberRepaired, BackupKeyMissing, AuthenticationOff];
+    [
+        NoStatus, StaleStatus, PodsNotReady, FileDamaged, MemberRepaired, BackupKeyMissing, AuthenticationOff,
+        BeganEmpty,
+    ];
 
     /// <summary>The reasons that need more specific advice than their condition has in
     /// <see cref="ConditionAdvice"/>.</summary>

@@ -183,6 +183,10 @@ internal static class Diagnosis
         if (type == ConditionTypes.Promotable && reason == cluster.FollowingReason)
             return true;
 
+        // The status shows the warning of EarlierLife instead.
+        if (type == ConditionTypes.ForeignBackups && EarlierLife.Of(cluster) is not null)
+            return true;
+
         bool isIdleOnPurpose = cluster.IsAsleep || cluster.IsStandby;
         if (isIdleOnPurpose && reason is Reasons.Suspended or Reasons.Standby)
             return true;

@@ -1,7 +1,9 @@
 using System.Text.Json.Nodes;
 using Kv.Operator.Api;
+using Kv.Plugin.Advising;
 using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
+using Kv.Plugin.Screens;
 
 namespace Kv.Plugin.Clusters;
 
@@ -33,6 +35,20 @@ internal sealed record EarlierLife(ClusterView Cluster, JsonNode? Timeline)
         return new EarlierLife(cluster, foreign);
     }
 
+    /// <summary>Builds the warning for the status. If the condition ForeignBackups is true, the warning has that
+    /// condition's title and takes its place, because the condition's message knows only the snapshots.</summary>
+    /// <param name="snapshots">The list of KvSnapshots. It is null if they were not read.</param>
+    public Problem ToWarning(JsonNode? snapshots)
+    {
+        JsonNode? foreign =
+            Cluster.Says(ConditionTypes.ForeignBackups) ? Cluster.Condition(ConditionTypes.ForeignBackups) : null;
+        var warning = Problem.Warning(
+            ProblemAdvice.BeganEmpty, $"This cluster began empty. {DescribeNewest(snapshots, foreign)}");
+        if (foreign is not null)
+            warning = warning with { Reason = $"{ConditionTypes.ForeignBackups}=True ({foreign.Text("reason")})" };
+        return warning with { Command = ChooseCommand(snapshots) };
+    }
+
     /// <summary>Returns the command that restores the newest write of the earlier cluster. If neither a timeline nor a
     /// KvSnapshot of that cluster is known, the command lists the backups.</summary>
     /// <param name="snapshots">The list of KvSnapshots. It is null if they were not read.</param>
@@ -45,8 +61,23 @@ internal sealed record EarlierLife(ClusterView Cluster, JsonNode? Timeline)
             : $"kubectl kv restore {Cluster.Arguments} --to latest --timeline {Timeline.Text(TimelineField.Timeline)}";
     }
 
+    private string DescribeNewest(JsonNode? snapshots, JsonNode? foreignBackups)
+    {
+        if (FindNewerSnapshot(snapshots) is { } snapshot)
+        {
+            return $"The snapshot {snapshot.Name()} has the newest data of an earlier cluster with this name, as of " +
+                $"{Screen.Moment(snapshot.Time(SnapshotField.CompletedAt))}.";
+        }
+
+        if (Timeline is null)
+            return foreignBackups.Text("message");
+        return $"Timeline {Timeline.Text(TimelineField.Timeline)} of its archive has the writes of an earlier " +
+            $"cluster with this name, up to revision {Timeline.Text(TimelineField.UntilRevision)} at " +
+            $"{Screen.Moment(Timeline.Time(TimelineField.Until))}.";
+    }
+
     /// <summary>Returns the earlier cluster's newest snapshot, if it has a write that the archive lacks.</summary>
-    public JsonNode? FindNewerSnapshot(JsonNode? snapshots)
+    private JsonNode? FindNewerSnapshot(JsonNode? snapshots)
     {
         DateTimeOffset? created = Cluster.Json.Time("metadata.creationTimestamp");
         JsonNode? newest = Cluster.SnapshotsIn(snapshots).Where(ClusterView.IsGood)

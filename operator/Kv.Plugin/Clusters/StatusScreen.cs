@@ -20,24 +20,11 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         var present = new MemberPods(cluster, pods);
         IReadOnlyList<Problem> problems = Diagnosis.Of(cluster, present, now);
         bool isWell = !problems.Any(each => each.IsSerious);
-        long members = Math.Max(cluster.Spec.Number(SpecField.Replicas) ?? 0, cluster.Members.Length);
-        bool isOutdated = problems.Any(Diagnosis.ShowsOutdatedStatus);
-        string phase = isOutdated ? "Unknown" : cluster.Status.At(StatusField.Phase)?.Text() ?? "Unknown";
-        Tone toneIfWell = Diagnosis.HasBackupWarning(cluster) ? Tone.Warning : Tone.Good;
-        screen.Line(
-            $"{cluster.Namespace}/{cluster.Name}: {phase}, {present.ReadyCount} of {members} ready",
-            isWell ? toneIfWell : Tone.Bad);
-        bool isOldSource = cluster is { IsAsleep: true, IsReplaced: true };
-        string doing = isOldSource ? cluster.HibernationNotice : cluster.Status.Text(StatusField.Message);
-
-        // The status message of a ready cluster says that the cluster is healthy. That message is left out if the
-        // status is outdated, or if the plugin has found a serious problem that the operator does not list.
-        bool isContradicted = isOutdated || (!isWell && cluster.Says(ConditionTypes.Ready));
-        if (!isContradicted && problems.All(each => each.Message != doing))
-            screen.Line(doing);
-        if (isWell && Diagnosis.HasBackupWarning(cluster) && problems.Count > 0)
-            screen.Line("Do not rely on its backups before you have read the warnings below.", Tone.Warning);
+        var earlierLife = EarlierLife.Of(cluster);
+        WriteHeadline(present, problems, beganEmpty: earlierLife is not null);
         WriteProblems(problems.Where(each => each.IsSerious));
+        if (earlierLife is not null)
+            WriteProblems([earlierLife.ToWarning(snapshots)]);
         screen.Line();
         WriteMembers(present);
         screen.Line();
@@ -49,6 +36,35 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
             WriteProductionGaps();
         WriteProblems(problems.Where(each => !each.IsSerious));
         return isWell;
+    }
+
+    /// <summary>Writes the first lines, which must not promise more than the problems below them allow.</summary>
+    private void WriteHeadline(MemberPods pods, IReadOnlyList<Problem> problems, bool beganEmpty)
+    {
+        bool isWell = !problems.Any(each => each.IsSerious);
+        bool isOutdated = problems.Any(Diagnosis.ShowsOutdatedStatus);
+        string state = DescribeState(pods, isOutdated);
+        string remark = beganEmpty ? ", but without the data of an earlier cluster" : "";
+        Tone toneIfWell = beganEmpty || Diagnosis.HasBackupWarning(cluster) ? Tone.Warning : Tone.Good;
+        screen.Line($"{cluster.Namespace}/{cluster.Name}: {state}{remark}", isWell ? toneIfWell : Tone.Bad);
+
+        // The status message of a ready cluster says that the cluster is healthy. That message is left out if the
+        // status is outdated, if the data may be missing, or if the plugin has found a fault that the operator does not
+        // list.
+        bool isOldSource = cluster is { IsAsleep: true, IsReplaced: true };
+        string doing = isOldSource ? cluster.HibernationNotice : cluster.Status.Text(StatusField.Message);
+        bool isContradicted = isOutdated || (cluster.Says(ConditionTypes.Ready) && (!isWell || beganEmpty));
+        if (!isContradicted && problems.All(each => each.Message != doing))
+            screen.Line(doing);
+        if (isWell && Diagnosis.HasBackupWarning(cluster) && problems.Count > 0)
+            screen.Line("Do not rely on its backups before you have read the warnings below.", Tone.Warning);
+    }
+
+    private string DescribeState(MemberPods pods, bool isOutdated)
+    {
+        string phase = isOutdated ? "Unknown" : cluster.Status.At(StatusField.Phase)?.Text() ?? "Unknown";
+        long members = Math.Max(cluster.Spec.Number(SpecField.Replicas) ?? 0, cluster.Members.Length);
+        return $"{phase}, {pods.ReadyCount} of {members} ready";
     }
 
     public void WriteMembers(JsonNode? pods) => WriteMembers(new MemberPods(cluster, pods));

@@ -12,8 +12,8 @@ using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Store;
 
-/// <summary>The client certificate and the login with which the plugin calls a member. Both are read from the cluster's
-/// Secrets, and are never written to a file.</summary>
+/// <summary>The client certificate and the logins with which the plugin calls a member. They are read from the
+/// cluster's Secrets, and are never written to a file.</summary>
 internal sealed class Credentials : ICertificateReader
 {
     /// <summary>A placeholder for a file path, which means that the PEM data is read from the Secret.</summary>
@@ -25,14 +25,14 @@ internal sealed class Credentials : ICertificateReader
 
     public bool HasCertificate => Read(_tls, "tls.key").Length > 0;
 
-    public (string User, string Password)? Login { get; private set; }
+    /// <summary>The logins that the user may read, the most privileged first.</summary>
+    public IReadOnlyList<Login> Logins { get; private set; } = [];
 
-    /// <summary>Reads the certificate and the login from the cluster's Secrets.</summary>
+    /// <summary>Reads the certificate and the logins from the cluster's Secrets.</summary>
     /// <param name="chosen">The name of the only Secret to use. If it is null, the result comes from the most
     /// privileged Secrets that the user may read.</param>
     public static async Task<Credentials> FindAsync(Kubectl kubectl, ClusterView cluster, string? chosen)
     {
-        JsonNode? auth = cluster.Spec.At(SpecField.Auth);
         JsonNode? own = chosen is null ? null : await kubectl.GetAsync($"secret/{chosen}");
         var found = new Credentials { _tls = own };
         if (cluster.UsesTls && own is null)
@@ -49,16 +49,10 @@ internal sealed class Credentials : ICertificateReader
 
         if (cluster.UsesTls && Read(found._tls, "ca.crt").Length == 0)
             throw new PluginException($"the Secret {found._tls.Name()} has no ca.crt, but {cluster.Name} uses TLS");
-        JsonNode? login = own;
-        foreach (string name in LoginsOf(cluster))
-            login ??= await kubectl.FindAsync($"secret/{name}");
-        string Setting(string name, string usual) =>
-            login.Name() == auth.Text(AuthField.SecretName) && auth.Text(name) is { Length: > 0 } text ? text : usual;
-        string usernameKey = Setting(AuthField.UsernameKey, AuthSpec.DefaultUsernameKey);
-        string passwordKey = Setting(AuthField.PasswordKey, AuthSpec.DefaultPasswordKey);
-        string user = Setting(AuthField.Username, Read(login, usernameKey).TrimEnd('\r', '\n'));
-        if (Read(login, passwordKey).TrimEnd('\r', '\n') is { Length: > 0 } password)
-            found.Login = (user, password);
+        JsonNode?[] secrets = own is not null
+            ? [own]
+            : await Task.WhenAll(LoginsOf(cluster).Select(name => kubectl.FindAsync($"secret/{name}")));
+        found.Logins = [.. secrets.Select(secret => LoginIn(secret, cluster)).OfType<Login>()];
         return found;
     }
 
@@ -105,6 +99,20 @@ internal sealed class Credentials : ICertificateReader
             ? [$"{cluster.Name}-operator-login"]
             : [],
     };
+
+    /// <summary>Returns null if the Secret is missing, or has no password.</summary>
+    private static Login? LoginIn(JsonNode? secret, ClusterView cluster)
+    {
+        // The settings in spec.auth describe only the Secret that they name.
+        JsonNode? auth = cluster.Spec.At(SpecField.Auth);
+        JsonNode? settings = secret.Name() == auth.Text(AuthField.SecretName) ? auth : null;
+        string Setting(string name, string usual) => settings.Text(name) is { Length: > 0 } text ? text : usual;
+        string ValueOf(string key) => Read(secret, key).TrimEnd('\r', '\n');
+
+        string user = Setting(AuthField.Username, ValueOf(Setting(AuthField.UsernameKey, AuthSpec.DefaultUsernameKey)));
+        string password = ValueOf(Setting(AuthField.PasswordKey, AuthSpec.DefaultPasswordKey));
+        return password == "" ? null : new Login(secret.Name(), user, password);
+    }
 
     private static string Read(JsonNode? secret, string key) =>
         Encoding.UTF8.GetString(Convert.FromBase64String((secret.At("data")?[key]).Text()));

@@ -20,6 +20,8 @@ internal sealed class StoreSession(ForwardedPort port, Credentials credentials, 
 {
     private const int ClientPort = 2379;
 
+    private static readonly TimeSpan LoginTrialMax = TimeSpan.FromSeconds(15);
+
     /// <summary>The ETCDCTL variables that are taken from the user's environment. All others are ignored, because they
     /// may be meant for another cluster.</summary>
     private static readonly string[] Inherited =
@@ -61,11 +63,9 @@ internal sealed class StoreSession(ForwardedPort port, Credentials credentials, 
             variables["ETCDCTL_CACERT"] = Credentials.FromSecret;
         if (usesTls && credentials.HasCertificate && !IsGiven("--cert"))
             variables["ETCDCTL_CERT"] = variables["ETCDCTL_KEY"] = Credentials.FromSecret;
-        if (credentials.Login is var (user, password) && !IsGiven("--user") && !IsGiven("--cert") &&
-            !await IsAuthOffAsync(cancellationToken))
-        {
-            (variables["ETCDCTL_USER"], variables["ETCDCTL_PASSWORD"]) = (user, password);
-        }
+        bool hasOwnUser = IsGiven("--user") || IsGiven("--cert");
+        if (!hasOwnUser && await ChooseLoginAsync(cancellationToken) is { } login)
+            (variables["ETCDCTL_USER"], variables["ETCDCTL_PASSWORD"]) = (login.User, login.Password);
 
         return await Etcdctl.RunEmbeddedAsync(arguments, variables, credentials, RefuseOffline, cancellationToken);
     }
@@ -73,12 +73,9 @@ internal sealed class StoreSession(ForwardedPort port, Credentials credentials, 
     public async Task<CallInvoker> ConnectAsync(CancellationToken cancellationToken)
     {
         _channel = OpenChannel();
-        if (credentials.Login is not var (user, password) || await IsAuthOffAsync(cancellationToken))
+        if (await ChooseLoginAsync(cancellationToken) is not { } login)
             return _channel.CreateCallInvoker();
-        string? token = await Logins.TokenAsync(
-            new Auth.AuthClient(_channel),
-            new AuthenticateRequest { Name = user, Password = password },
-            new CallOptions(cancellationToken: cancellationToken));
+        string? token = await LogInAsync(login, new CallOptions(cancellationToken: cancellationToken));
         return token is null ? _channel.CreateCallInvoker() : _channel.Intercept(_ => Logins.HeadersOf(token)!);
     }
 
@@ -103,6 +100,18 @@ internal sealed class StoreSession(ForwardedPort port, Credentials credentials, 
         error.WriteLine("Error: this command works on local files. Run it with etcdutl or kv-node.");
         return 1;
     }
+
+    /// <summary>Returns null if the cluster needs no login, or if the user may read none.</summary>
+    private async Task<Login?> ChooseLoginAsync(CancellationToken cancellationToken)
+    {
+        if (credentials.Logins.Count == 0 || await IsAuthOffAsync(cancellationToken))
+            return null;
+        var options = new CallOptions(deadline: DateTime.UtcNow + LoginTrialMax, cancellationToken: cancellationToken);
+        return await Login.ChooseAsync(credentials.Logins, login => LogInAsync(login, options), Console.Error);
+    }
+
+    private Task<string?> LogInAsync(Login login, CallOptions options) => Logins.TokenAsync(
+        new Auth.AuthClient(_channel), new() { Name = login.User, Password = login.Password }, options);
 
     // Asks the member whether authentication is off. A cluster can have a login Secret before authentication is on, and
     // the member would then refuse the login.
