@@ -91,6 +91,10 @@ internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
         }
     }
 
+    /// <summary>Whether clients can write, which needs a quorum but not all members.</summary>
+    public bool TakesWrites =>
+        Says(ConditionTypes.Available) && !Status.Items(StatusField.Conditions).Any(ReportsHandover);
+
     /// <summary>Whether the cluster is a standby. A paused standby has the phase Paused, so it is recognized by having
     /// a standby's status and no cluster ID.</summary>
     public bool IsStandby => Status.Text(StatusField.Phase) switch

@@ -30,12 +30,24 @@ internal static class PromoteCommand
         if (run.Of(Force) == run.Of(Drill))
             throw new PluginException("pass --force or --drill. If the source runs, use kubectl kv switchover");
         RequireUnpromoted(await run.Change.ReadAsync());
-        string mode = run.Of(Force) ? nameof(PromotionMode.Forced) : nameof(PromotionMode.Drill);
-        await RestoreInPlace.RunAsync(run, Switchovers.Origin(mode), newRevision: null);
-        if (run.Of(Force))
-            await ShowNextStepsAsync(run.Screen, run.Change);
-        else
+        if (run.Of(Drill))
+        {
+            await RestoreInPlace.RunAsync(run, Switchovers.Origin(nameof(PromotionMode.Drill)), newRevision: null);
             run.Screen.Line("Keep the source's clients away. After the drill, delete this KvCluster and its PVCs.");
+            return 0;
+        }
+
+        await RestoreInPlace.CompleteAsync(run, Switchovers.Origin(nameof(PromotionMode.Forced)), newRevision: null);
+        ClusterView promoted = await run.Change.FollowAsync(each => each.TakesWrites || each.IsAsleep);
+        if (promoted.IsAsleep)
+        {
+            run.Screen.Line($"{run.Name} is promoted. {promoted.HibernationNotice}", Tone.Warning);
+            return 0;
+        }
+
+        run.Screen.Line($"Move the clients to {run.Name}. They must read everything again.", Tone.Strong);
+        await ShowNextStepsAsync(run.Screen, run.Change);
+        await JoiningMembers.AwaitAsync(run.Change);
         return 0;
     }
 
@@ -53,7 +65,6 @@ internal static class PromoteCommand
 
     private static async Task ShowNextStepsAsync(Screen screen, ClusterChange change)
     {
-        screen.Line($"Move the clients to {change.Name}. They must read everything again.", Tone.Strong);
         await change.HappensWithinAsync(
             MarkMax, each => each.Condition(ConditionTypes.SourceNotified).Text("status") is "True" or "False");
         ClusterView promoted = await change.ReadAsync();

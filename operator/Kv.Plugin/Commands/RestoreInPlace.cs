@@ -17,6 +17,17 @@ internal static class RestoreInPlace
     /// them.</param>
     public static async Task<int> RunAsync(Invocation run, JsonObject from, long? newRevision)
     {
+        await CompleteAsync(run, from, newRevision);
+        ClusterView cluster = await run.Change.FollowAsync(each => each.IsUp || each.IsAsleep);
+        new StatusScreen(run.Screen, cluster, DateTimeOffset.UtcNow).WriteOldVolumes();
+        run.Screen.Line($"{run.Name} is {(cluster.IsAsleep ? "restored, and hibernates" : "ready")}.", Tone.Good);
+        return 0;
+    }
+
+    /// <summary>Creates and confirms the KvRestore, and waits until it is done. At that point the first member has the
+    /// data, and the others have yet to join.</summary>
+    public static async Task CompleteAsync(Invocation run, JsonObject from, long? newRevision)
+    {
         JsonNode created = await BeginAsync(run.Change, from, newRevision);
         string entity = $"{ClusterView.Restores}/{created.Name()}";
         string withdrawal = $"kubectl delete kvr {created.Name()} -n {created.Text("metadata.namespace")}";
@@ -26,10 +37,6 @@ internal static class RestoreInPlace
         if (restore.Text(RestoreField.Phase) != nameof(RestorePhase.Done))
             throw new PluginException(restore.Text(RestoreField.Message));
         run.Screen.Line(restore.Text(RestoreField.Message), Tone.Strong);
-        ClusterView cluster = await run.Change.FollowAsync(each => each.IsUp || each.IsAsleep);
-        new StatusScreen(run.Screen, cluster, DateTimeOffset.UtcNow).WriteOldVolumes();
-        run.Screen.Line($"{run.Name} is {(cluster.IsAsleep ? "restored, and hibernates" : "ready")}.", Tone.Good);
-        return 0;
     }
 
     /// <summary>Creates the KvRestore, and confirms its plan if the user agrees.</summary>

@@ -136,8 +136,8 @@ internal sealed class SwitchoverCommand(ClusterChange source, ClusterChange stan
             await source.PatchAsync(JsonPaths.Nest(ClusterField.Hibernated, true));
         }
 
-        await standby.FollowAsync(each => each.IsUp);
-        standby.Screen.Line($"{standby.Name} is ready. To make the old source its standby, run:", Tone.Good);
+        await JoiningMembers.AwaitAsync(standby);
+        standby.Screen.Line($"To make the old source a standby of {standby.Name}, run:");
         standby.Screen.Command(SiteHints.Command("standby", to, from));
     }
 
