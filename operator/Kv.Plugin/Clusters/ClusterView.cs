@@ -45,6 +45,9 @@ internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
     /// <summary>The reason of a standby's condition Following.</summary>
     public string FollowingReason => Condition(ConditionTypes.Following).Text("reason");
 
+    /// <summary>Whether the operator reports that the cluster is a standby that does not follow its source.</summary>
+    public bool HasStoppedFollowing => IsStandby && Says(ConditionTypes.Following, "False");
+
     /// <summary>The arguments that name this cluster in a suggested command, such as <c>demo -n shop</c>.</summary>
     public string Arguments => $"{Name} {Scope}";
 

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Kv.Operator.Api;
 using Kv.Plugin.Advising;
+using Kv.Plugin.EarlierReleases;
 using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
@@ -103,6 +104,8 @@ internal static class Diagnosis
     private static Problem Describe(ClusterView cluster, ConditionAdvice condition, string reason, string message)
     {
         string title = condition.IsSerious ? reason : $"{condition.Type}={condition.Status} ({reason})";
+        if (cluster.HasStoppedFollowing)
+            message = PromotableText.RemoveFrom(message);
         if (IsHeldUpByPause(cluster, reason))
         {
             const string Resume = "The operator does nothing while the cluster is paused. Let it go on:";

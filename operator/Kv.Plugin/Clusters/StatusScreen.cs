@@ -1,8 +1,10 @@
 using System.Text.Json.Nodes;
 using Kv.Operator.Api;
+using Kv.Plugin.EarlierReleases;
 using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
+using Kv.Plugin.Sites;
 
 namespace Kv.Plugin.Clusters;
 
@@ -10,6 +12,21 @@ namespace Kv.Plugin.Clusters;
 internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeOffset now)
 {
     private bool IsDown => cluster.Says(ConditionTypes.Available, "False");
+
+    private string SourceTitle => $"{cluster.SourceNamespace}/{cluster.SourceName}";
+
+    /// <summary>How far a standby is behind its source, at most. The status renews this only once or twice a minute.
+    /// </summary>
+    private TimeSpan? Lag => now - cluster.Status.Time(StatusField.StandbyAsOf);
+
+    /// <summary>A few words on how well a standby follows its source.</summary>
+    private string Following => cluster.FollowingReason switch
+    {
+        "" or Reasons.Starting => "starting",
+        Reasons.CatchingUp => "catching up",
+        _ when cluster.HasStoppedFollowing => "not following",
+        _ => Lag is null ? "following" : $"at most {Screen.Age(Lag)} behind",
+    };
 
     /// <summary>Writes the whole output of <c>kubectl kv status</c>.</summary>
     /// <param name="pods">The list of the members' pods. It is null if the user may not list pods.</param>
@@ -26,8 +43,12 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         if (earlierLife is not null)
             WriteProblems([earlierLife.ToWarning(snapshots)]);
         screen.Line();
-        WriteMembers(present);
-        screen.Line();
+        if (!cluster.IsStandby)
+        {
+            WriteMembers(present);
+            screen.Line();
+        }
+
         WriteFacts();
         WriteBackups(snapshots);
 
@@ -53,6 +74,8 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         // list.
         bool isOldSource = cluster is { IsAsleep: true, IsReplaced: true };
         string doing = isOldSource ? cluster.HibernationNotice : cluster.Status.Text(StatusField.Message);
+        if (cluster.HasStoppedFollowing)
+            doing = PromotableText.RemoveFrom(doing);
         bool isContradicted = isOutdated || (cluster.Says(ConditionTypes.Ready) && (!isWell || beganEmpty));
         if (!isContradicted && problems.All(each => each.Message != doing))
             screen.Line(doing);
@@ -63,6 +86,8 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
     private string DescribeState(MemberPods pods, bool isOutdated)
     {
         string phase = isOutdated ? "Unknown" : cluster.Status.At(StatusField.Phase)?.Text() ?? "Unknown";
+        if (cluster.IsStandby)
+            return $"{(phase == ClusterPhases.Standby ? phase : $"{phase}, a standby")} of {SourceTitle}, {Following}";
         long members = Math.Max(cluster.Spec.Number(SpecField.Replicas) ?? 0, cluster.Members.Length);
         return $"{phase}, {pods.ReadyCount} of {members} ready";
     }
@@ -100,6 +125,13 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
     public void WriteBackups(JsonNode? snapshots)
     {
         JsonNode? last = Array.Find(cluster.SnapshotsIn(snapshots), ClusterView.IsGood);
+        if (cluster.IsStandby && last is null)
+        {
+            screen.Fact("Backups", "none of its own until it is promoted");
+            WriteOldVolumes();
+            return;
+        }
+
         string next = cluster.Status.Time(StatusField.SnapshotsNextRun) is { } due
             ? $"; next in {Screen.Age(due - now)}"
             : "";
@@ -113,12 +145,16 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         JsonNode? archive = cluster.Status.At(StatusField.Archive);
         if (archive.At(TimelineField.Until) is not null)
             screen.Fact("Restorable", WindowOf(archive));
+        else if (cluster.IsStandby)
+            screen.Fact("Restorable", "nothing until it is promoted");
         else if (cluster.Spec.At(SpecField.Archive) is null)
             screen.Fact("Restorable", "only snapshots; spec.archive is not set");
         else
             screen.Fact("Restorable", "not reported yet");
         foreach (JsonNode timeline in cluster.Status.Items(StatusField.ArchiveEarlierTimelines).Reverse())
             screen.Fact("", WindowOf(timeline));
+        if (EarlierArchive.Of(cluster) is { } earlier)
+            screen.Fact("", $"earlier moments, as far as {earlier.Title} still has them");
         WriteOldVolumes();
     }
 
@@ -165,15 +201,12 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         JsonNode? status = cluster.Status;
         if (status.Time(StatusField.ObservedAt) is { } observed)
             screen.Fact("Observed", $"{Screen.Age(now - observed)} ago; the operator renews this every 5m");
-        if (status.Time(StatusField.StandbyAsOf) is { } asOf && status.At(StatusField.ClusterId) is null)
-        {
-            screen.Fact(
-                "Replayed", $"revision {status.Text(StatusField.StandbyRevision)}, as of {Screen.Age(now - asOf)} ago");
-        }
+        if (cluster.IsStandby)
+            WriteSource();
 
         string release = status.Text(StatusField.Release) is { Length: > 0 } text ? $", release {text}" : "";
-        screen.Fact(
-            "Version", status.Text(StatusField.Version) is { Length: > 0 } version ? $"etcd {version}{release}" : "-");
+        if (status.Text(StatusField.Version) is { Length: > 0 } version)
+            screen.Fact("Version", $"etcd {version}{release}");
         if (status.At(StatusField.Tls) is not null)
         {
             string client = status.Text(StatusField.TlsClientMode);
@@ -187,6 +220,18 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         screen.Fact(
             "Data check",
             $"passed {Screen.Age(now - oldest)} ago{(pending.Length > 0 ? $"; not yet on {pending}" : "")}");
+    }
+
+    private void WriteSource()
+    {
+        string id = cluster.SourceId == "" ? "" : $" (cluster {cluster.SourceId})";
+        string store = SiteBucket.Describe(cluster.Spec.At(SpecField.StandbyDestination));
+        screen.Fact("Source", $"{SourceTitle}{id}, through its archive in {store}");
+        screen.Fact(
+            "Replayed",
+            Lag is null
+                ? "nothing yet"
+                : $"revision {cluster.Status.Text(StatusField.StandbyRevision)}, as of {Screen.Age(Lag)} ago");
     }
 
     private void WriteProductionGaps()

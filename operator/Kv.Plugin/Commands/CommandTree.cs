@@ -3,6 +3,7 @@ using System.CommandLine.Help;
 using System.Text.Json.Nodes;
 using Grpc.Core;
 using Kv.Plugin.Clusters;
+using Kv.Plugin.EarlierReleases;
 using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 
@@ -65,8 +66,8 @@ internal sealed class CommandTree
         catch (Exception exception)
             when (exception is PluginException or RpcException or IOException or UnauthorizedAccessException)
         {
-            await Console.Error.WriteLineAsync(
-                $"Error: {(exception as RpcException)?.Status.Detail ?? exception.Message}");
+            string cause = (exception as RpcException)?.Status.Detail ?? exception.Message;
+            await Console.Error.WriteLineAsync($"Error: {PromotableText.RemoveFrom(cause)}");
             return 1;
         }
     }

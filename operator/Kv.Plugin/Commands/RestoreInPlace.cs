@@ -75,7 +75,7 @@ internal static class RestoreInPlace
                 throw new PluginException("the operator ignores --new-revision. Upgrade it and its CRDs first");
             if (restore.Text(RestoreField.BasisBucketAsOf) != asOf)
                 throw new PluginException("the operator ignores --bucket-as-of. Upgrade it and its CRDs first");
-            change.Screen.Line(restore.Text(RestoreField.PlanSummary), Tone.Bad);
+            PlanList.Write(change.Screen, restore.Text(RestoreField.PlanSummary));
             await change.ConfirmAsync();
             return restore.Text(RestoreField.PlanId);
         }

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Kv.Operator.Api;
 using Kv.Plugin.Clusters;
+using Kv.Plugin.EarlierReleases;
 using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
@@ -54,7 +55,7 @@ internal sealed class SwitchoverCommand(ClusterChange source, ClusterChange stan
         }
         else if (callsOff || failure is not null)
         {
-            standby.Screen.Line($"{failure} Calling the switchover off.".TrimStart(), Tone.Bad);
+            standby.Screen.Line(PromotableText.RemoveFrom($"{failure} Calling the switchover off."), Tone.Bad);
             await standby.Kubectl.PatchAsync(entity, JsonPaths.Nest(RestoreField.CallOff, true));
         }
 

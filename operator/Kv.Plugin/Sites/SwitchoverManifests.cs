@@ -73,7 +73,9 @@ internal sealed class SwitchoverManifests(ClusterChange source, ClusterChange st
                 "Add --call-off to this command");
         }
 
-        _output.Comment($"The plan: {restore.Text(RestoreField.PlanSummary)}");
+        _output.Comment("The plan:");
+        foreach (string item in PlanList.ItemsOf(restore.Text(RestoreField.PlanSummary)))
+            _output.Comment(item);
         _output.Comment();
         if (!IsConfirmed(restore))
         {

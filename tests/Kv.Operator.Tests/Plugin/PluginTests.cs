@@ -111,6 +111,31 @@ public sealed class PluginTests
         Assert.Matches("kubectl kv promote demo .*--force", StatusOf(cluster, DateTimeOffset.UtcNow));
     }
 
+    [Theory]
+    [InlineData("True", "Replaying", "at most 12s behind\nIt reports this. The standby can be promoted.\n")]
+    [InlineData("False", "WrongKey", "not following\n\nFault: WrongKey\n  It reports this.\n")]
+    public void A_standby_names_its_source_and_its_lag_instead_of_members(string status, string reason, string top)
+    {
+        var now = new DateTime(2026, 1, 31, 12, 0, 0, DateTimeKind.Utc);
+        V1KvCluster cluster = PageSamples.Healthy("demo");
+        cluster.Spec.Archive = new();
+        cluster.Spec.Standby =
+            new() { Cluster = "east", Namespace = "far", Destination = new() { S3 = new() { Bucket = "b" } } };
+        cluster.Status = new()
+        {
+            Phase = "Standby",
+            Message = "It reports this. The standby can be promoted.",
+            Standby = new() { SourceId = "e1", Revision = 7, AsOf = now.AddSeconds(-12) },
+            Conditions = [new() { Type = "Following", Status = status, Reason = reason, Message = "It reports this." }],
+        };
+
+        string screen = StatusOf(cluster, now);
+
+        Assert.Contains($"demo: Standby of far/east, {top}", screen, Ordinal);
+        Assert.Matches("Source +far/east .cluster e1., .* the bucket b\nReplayed +revision 7, as of 12s ago", screen);
+        Assert.DoesNotMatch("of 3 ready|MEMBER|not reported yet", screen);
+    }
+
     [Fact]
     public void A_member_of_a_paused_cluster_is_not_said_to_be_repaired()
     {
