@@ -10,7 +10,7 @@ namespace Kv.Plugin.Advising;
 /// reasons are all in <see cref="ReasonAdvice"/>.</param>
 internal sealed record ConditionAdvice(string Type, string Status, bool IsSerious, AdviceText? Steps)
 {
-    private static readonly AdviceText UnknownBackup = $"Do not rely on this backup until this is True.";
+    private static readonly AdviceText UnknownBackup = $"Do not rely on this backup until the condition is True.";
 
     /// <summary>The types of the conditions that say whether the backups can be relied on.</summary>
     public static IReadOnlyList<string> BackupTypes { get; } =

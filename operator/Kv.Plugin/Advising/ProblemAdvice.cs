@@ -42,7 +42,7 @@ internal sealed record ProblemAdvice(string Reason, AdviceText Steps, AdviceText
 
     public static ProblemAdvice BackupKeyMissing { get; } = new(
         nameof(BackupKeyMissing),
-        $"Add the missing key to the Secret as another line.",
+        $"Add the missing private key to the identity Secret, on a line of its own.",
         $"{Link("Rotate the key", "backup/destinations.md#rotate-the-key")}");
 
     public static ProblemAdvice AuthenticationOff { get; } = new(
@@ -69,7 +69,8 @@ internal sealed record ProblemAdvice(string Reason, AdviceText Steps, AdviceText
     [
         new(
             Reasons.SourceSilent,
-            $"Check the source and its archiver. If it is lost, run {Code("kubectl kv promote NAME --force")}.",
+            $"Check the source and its archiver. Only if the source is lost, run " +
+            $"{Code("kubectl kv promote NAME --force")}.",
             $"{Link("The source is lost", "backup/two-sites/source-lost.md")}"),
         new(Reasons.SourceRestored, FollowAgain, $"{Runbook("KvClusterStandbyNotReady")}"),
         new(Reasons.SourceRebuilt, FollowAgain, $"{Runbook("KvClusterStandbyNotReady")}"),

@@ -7,7 +7,8 @@ namespace Kv.Plugin.Advising;
 /// steps, and the tables under "Reasons" in docs/troubleshooting.md are generated from these entries.</summary>
 internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceText Steps)
 {
-    private static readonly ReasonAdvice[] Configuration =
+    /// <summary>The reasons that concern the spec, or the objects that the spec names.</summary>
+    private static readonly ReasonAdvice[] Settings =
     [
         new(
             Reasons.InvalidSpec,
@@ -30,6 +31,11 @@ internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceTex
             $"The spec uses cert-manager, which is not installed.",
             $"Install it, or {Link("choose another issuer", "security.md#choose-an-issuer")} in {Code("spec.tls")}. " +
             $"The operator retries."),
+    ];
+
+    /// <summary>The reasons for which the store or Kubernetes denies the operator something.</summary>
+    private static readonly ReasonAdvice[] Permissions =
+    [
         new(
             Reasons.AccessDenied,
             $"Authentication is enabled, and the operator has no user with the {Code("root")} role. Clients are not " +
@@ -107,7 +113,7 @@ internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceTex
         new(
             Reasons.UnexpectedMembers,
             $"The first member of a new cluster reports members that the operator did not add.",
-            $"Find out what else uses its address before you change anything."),
+            $"Find out what else uses that member's address before you change anything."),
     ];
 
     private static readonly ReasonAdvice[] Storage =
@@ -129,7 +135,7 @@ internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceTex
         new(
             Reasons.CannotShrink,
             $"{Code("spec.storage.size")} is smaller than the existing PVCs request.",
-            $"Set the size back."),
+            $"Set {Code("spec.storage.size")} back to its earlier value."),
         new(
             Reasons.DataLost,
             $"No volume with the cluster's data is left.",
@@ -201,7 +207,7 @@ internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceTex
         new(
             Reasons.MembersChanged,
             $"Something other than the operator added or removed members during a rollout.",
-            $"Undo that change. To accept it instead, change the pod settings in the spec once more."),
+            $"Undo that change of members. To accept it instead, change the pod settings in the spec once more."),
     ];
 
     private static readonly ReasonAdvice[] MovingFromEtcd =
@@ -232,13 +238,13 @@ internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceTex
         new(
             Reasons.EtcdIsAnother,
             $"An endpoint belongs to a different etcd cluster. The operator does not join it.",
-            $"Correct the endpoints."),
+            $"Correct {Code("spec.bootstrap.fromEtcd.endpoints")}."),
     ];
 
     /// <summary>All entries, grouped under the headings of their tables in docs/troubleshooting.md.</summary>
     public static IReadOnlyList<(string Heading, ReasonAdvice[] Entries)> Sections { get; } =
     [
-        ("Configuration", Configuration),
+        ("Configuration", [.. Settings, .. Permissions]),
         ("Members and quorum", Members),
         ("Storage, restore and recovery", Storage),
         ("Rollouts and upgrades", Rollouts),

@@ -108,7 +108,7 @@ internal static class Diagnosis
             message = PromotableText.RemoveFrom(message);
         if (IsHeldUpByPause(cluster, reason))
         {
-            const string Resume = "The operator does nothing while the cluster is paused. Let it go on:";
+            const string Resume = "The operator does nothing while the cluster is paused. End the pause:";
             return new Problem(title, message, Resume, condition.IsSerious)
             {
                 Command = $"kubectl patch kvcluster {cluster.Arguments} {Kubectl.ManagerFlag} " +
@@ -142,8 +142,8 @@ internal static class Diagnosis
     {
         if (!cluster.IsReplaced || !cluster.IsAsleep || HasProblem(cluster, Reasons.Replaced))
             yield break;
-        yield return new Problem(
-            Reasons.Replaced, "Awake, it could be a second writer.", "Make this site a standby.", IsSerious: false)
+        const string Message = "If you wake this cluster, it could be a second writer beside the site that serves.";
+        yield return new Problem(Reasons.Replaced, Message, "Make this site a standby.", IsSerious: false)
         {
             Command = SiteHints.CommandToFollowFrom(cluster),
         };
@@ -218,9 +218,9 @@ internal static class Diagnosis
         Reasons.QuorumLost or Reasons.DataLost when cluster.IsReplaced =>
             "A standby has replaced this cluster. While that site serves, a recovery here makes a second writer.",
         Reasons.QuorumLost when HasProblem(cluster, Reasons.PodImageMissing, Reasons.PodOutOfMemory) =>
-            "First cure the faults of the pods below, which needs no recovery. Then look at the status again.",
+            "First correct the faults of the pods below, which needs no recovery. Then look at the status again.",
         Reasons.Sealed when cluster.IsSealed =>
-            "Check the standby's status. Then run the switchover again, to finish it or with --call-off.",
+            "Check the standby's status. Then run the switchover again to finish it, or add --call-off to end it.",
         Gap when cluster.IsStandby => Advice.For(Reasons.SourceRestored),
         Reasons.TooFewMembers when cluster.Spec.Number(SpecField.Replicas) >= 3 =>
             "Wait for the missing members to join. If a pod is Pending, give it a node.",

@@ -36,12 +36,14 @@ internal static class AcceptCommand
         if (pods.Any(MemberPods.IsReady))
         {
             throw new PluginException(
-                $"{run.Name} serves, so it has a better copy. A damaged member repairs itself, or is replaced");
+                $"{run.Name} serves, so it has a better copy of the data, and no damage needs to be accepted. A " +
+                "damaged member repairs itself from that copy, or the operator replaces the member");
         }
 
         run.Screen.Line(
             run.Of(LogOnly)
-                ? $"{member} will vote with its log as it is. If that has lost its end, writes may be lost."
+                ? $"{member} will vote with its log as it is. If the end of that log is missing, acknowledged writes " +
+                    "may be lost."
                 : $"{member} will keep its data with the damage, and the other members may copy it. Values may be " +
                     "wrong, and the latest writes may be lost. A backup may be the better choice.",
             Tone.Warning);
@@ -105,7 +107,7 @@ internal static class AcceptCommand
         }
         catch (PluginException exception)
         {
-            run.Screen.Line($"No event records this: {exception.Message}", Tone.Warning);
+            run.Screen.Line($"The event that records this could not be created: {exception.Message}", Tone.Warning);
         }
     }
 

@@ -61,7 +61,9 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
         ClusterView cluster = await run.Change.ReadAsync();
         JsonNode archiver = (await run.Kubectl.GetAsync("pods", $"-l{Names.Archiver}={run.Name}")).Items("items")
             .MaxBy(each => each.Time("metadata.creationTimestamp")) ??
-            throw new PluginException($"{run.Name} has no archiver. This needs spec.archive, and a running cluster");
+            throw new PluginException(
+                $"{run.Name} has no archiver pod, whose settings this command needs to read the archive. Check that " +
+                "the cluster is running, and has spec.archive");
         other?.ApplyTo(archiver, ArchiverIn(archiver.At("spec")));
         var job = new ArchiveJob(run, cluster, archiver, command)
         {
@@ -213,7 +215,7 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
             if (refusals is [.., var last] && (isLasting || clock.Elapsed > RefusedMax))
                 return last.Text("message").TrimEnd('.');
             if (clock.Elapsed > WithoutPodMax && await GetPodAsync(name) is null)
-                return "no event says why. Check the namespace's LimitRanges, quotas and admission policies";
+                return "Kubernetes reports no cause. Check the namespace's LimitRanges, quotas and admission policies";
         }
 
         throw new PluginException($"the pod of job/{name} has not started within --wait-minutes");

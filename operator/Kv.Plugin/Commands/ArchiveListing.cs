@@ -14,7 +14,7 @@ internal sealed record ArchiveListing(string[] Lines, int ExitCode)
     private const int ChangesMax = 5000;
 
     public static Option<int> CreateLimit(int usual) =>
-        new("--limit") { Description = "list the newest so many", DefaultValueFactory = _ => usual };
+        new("--limit") { Description = "how many of the newest changes to list", DefaultValueFactory = _ => usual };
 
     public static string LimitFlag(int limit) => limit is < 1 or > ChangesMax
         ? throw new PluginException($"--limit must be from 1 to {ChangesMax}")

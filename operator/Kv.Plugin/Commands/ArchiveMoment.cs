@@ -23,7 +23,8 @@ internal sealed record ArchiveMoment(string? Time, long? Revision, string? Delet
     private static readonly Option<string?> Before =
         Invocation.Text("--before-deletion-of", "the moment before this key was last deleted");
 
-    private static readonly Option<int?> Line = new("--timeline") { Description = "needed if several have the moment" };
+    private static readonly Option<int?> Line =
+        new("--timeline") { Description = "the archive's timeline; needed if several timelines have the moment" };
 
     public static Option[] Options { get; } = [To, Before, Line];
 
@@ -34,6 +35,9 @@ internal sealed record ArchiveMoment(string? Time, long? Revision, string? Delet
         new[] { $"--to-time={Time}", $"--to-revision={Revision}", $"--timeline={Timeline}" }
             .Where(flag => !flag.EndsWith('='))
             .Concat(DeletedKey is null ? [] : [$"--before-deletion-of={DeletedKey}"]);
+
+    private DateTimeOffset? ParsedTime =>
+        Time is null ? null : DateTimeOffset.Parse(Time, CultureInfo.InvariantCulture);
 
     /// <summary>Reads the moment from the command line. Returns null if the command line names no moment.</summary>
     public static ArchiveMoment? Read(Invocation run) => (run.Of(To), run.Of(Before)) switch
@@ -78,9 +82,6 @@ internal sealed record ArchiveMoment(string? Time, long? Revision, string? Delet
     public bool IsBeforeStartOf(JsonNode? timeline) =>
         Revision < timeline.Number(TimelineField.FromRevision) ||
         ParsedTime < timeline.Time(TimelineField.From)?.AddSeconds(-1);
-
-    private DateTimeOffset? ParsedTime =>
-        Time is null ? null : DateTimeOffset.Parse(Time, CultureInfo.InvariantCulture);
 
     private static string TextOf(DateTimeOffset time) =>
         time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.FFF'Z'", CultureInfo.InvariantCulture);

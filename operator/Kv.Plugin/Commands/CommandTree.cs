@@ -60,7 +60,8 @@ internal sealed class CommandTree
         catch (Exception exception) when (_interrupted.IsCancellationRequested &&
             exception is OperationCanceledException or RpcException)
         {
-            await Console.Error.WriteLineAsync("Interrupted. If a change was requested, it goes on.");
+            await Console.Error.WriteLineAsync(
+                "Interrupted. If this command has already requested a change, the operator still carries it out.");
             return ExitInterrupted;
         }
         catch (Exception exception)

@@ -28,7 +28,12 @@ internal static class PromoteCommand
     private static async Task<int> RunAsync(Invocation run)
     {
         if (run.Of(Force) == run.Of(Drill))
-            throw new PluginException("pass --force or --drill. If the source runs, use kubectl kv switchover");
+        {
+            throw new PluginException(
+                "pass either --force, if the source is lost, or --drill, to rehearse a promotion. If the source " +
+                "still runs, use kubectl kv switchover, which loses no write");
+        }
+
         RequireUnpromoted(await run.Change.ReadAsync());
         if (run.Of(Drill))
         {
@@ -59,7 +64,7 @@ internal static class PromoteCommand
         if (cluster.Id == "")
             return;
         throw new PluginException(cluster.Spec.At(SpecField.Standby) is null || cluster.IsOutOfService
-            ? $"{cluster.Arguments} is not a standby. Name the other site"
+            ? $"{cluster.Arguments} is not a standby. Run this command at the site that has the standby"
             : $"{cluster.Name} is not a standby, because it has been promoted already. Run {status}");
     }
 
@@ -76,12 +81,13 @@ internal static class PromoteCommand
         else
         {
             screen.Line(
-                "The old source's archive is not marked yet. If the old source returns before that, it takes " +
-                "writes: hibernate it. The condition SourceNotified shows the attempts.",
+                "The old source's archive is not marked yet, so the old source cannot learn that it was replaced. " +
+                "If it returns before the operator has written that mark, it takes writes, and you must stop it with " +
+                "kubectl kv hibernate. The condition SourceNotified shows the operator's attempts.",
                 Tone.Warning);
         }
 
-        screen.Line("When the old site is back, list the writes that this one lacks, and make it a standby:");
+        screen.Line("When the old site is back, list its lost writes, and make the old source a standby:");
         screen.Command($"kubectl kv lost-writes {promoted.Arguments}");
         screen.Command(SiteHints.CommandToBeFollowed(promoted));
     }

@@ -40,7 +40,9 @@ internal static class ReadingCommands
         {
             [var only] => only.Name(),
             [] => throw new PluginException("this namespace has no KvCluster. Choose another with --namespace"),
-            var all => throw new PluginException($"name one of {string.Join(", ", all.Select(each => each.Name()))}"),
+            var all => throw new PluginException(
+                "this namespace has several KvClusters, so name one of " +
+                string.Join(", ", all.Select(each => each.Name()))),
         };
         var status = new StatusScreen(run.Screen, await ClusterView.ReadAsync(kubectl, name), DateTimeOffset.UtcNow);
 

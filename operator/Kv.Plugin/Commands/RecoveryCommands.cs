@@ -71,7 +71,11 @@ internal static class RecoveryCommands
     {
         (ArchiveMoment? moment, string? snapshot, int? old) = (ArchiveMoment.Read(run), run.Of(Snapshot), run.Of(Old));
         if (new object?[] { moment, snapshot, old }.Count(each => each is not null) != 1)
-            throw new PluginException("name one of --to, --before-deletion-of, --snapshot and --old-volumes");
+        {
+            throw new PluginException(
+                "say what to restore: name one of --to, --before-deletion-of, --snapshot and --old-volumes");
+        }
+
         if (old is not null && run.Of(Into) is not null)
             throw new PluginException("--old-volumes restores in place, so it cannot be combined with --into");
         string? asOf = ReadAsOf(run);
@@ -79,7 +83,12 @@ internal static class RecoveryCommands
             throw new PluginException("--old-volumes reads no bucket, so it cannot be combined with --bucket-as-of");
         ClusterView cluster = await (run.Of(Into) is null ? run.Change.ReadUnpausedAsync() : run.Change.ReadAsync());
         if (moment is not null && cluster.Spec.At(SpecField.Archive) is null)
-            throw new PluginException($"{run.Name} has no spec.archive. If it has a snapshot, name it with --snapshot");
+        {
+            throw new PluginException(
+                $"{run.Name} has no spec.archive, so only its snapshots can be restored. List them with kubectl kv " +
+                $"backups {cluster.Arguments}, and name one with --snapshot");
+        }
+
         JsonNode? source = snapshot is null ? null : await run.Kubectl.GetAsync($"{ClusterView.Snapshots}/{snapshot}");
         if (source is not null && source.Text(SnapshotField.Phase) != SnapshotPhases.Done)
             throw new PluginException($"the snapshot {snapshot} is not verified: {source.Text(SnapshotField.Message)}");
@@ -114,7 +123,8 @@ internal static class RecoveryCommands
         if (Array.Find(claims.Items("items"), each => each.At("metadata.deletionTimestamp") is null) is { } claim)
         {
             throw new PluginException(
-                $"a deleted cluster named {name} left volumes, such as {claim.Name()}. Give --into another name");
+                $"a deleted cluster named {name} left volumes, such as {claim.Name()}, and the operator does not " +
+                "restore over them. Give --into another name");
         }
     }
 
@@ -134,7 +144,9 @@ internal static class RecoveryCommands
         {
             source[SourceField.NewRevision] = revision;
             run.Screen.Line(
-                $"For clients that move to {name}, the revision may go back to {revision}. Restart them.", Tone.Bad);
+                $"{name} begins at revision {revision}, which may be lower than a revision that clients have seen. " +
+                "Restart each client that moves to it.",
+                Tone.Bad);
         }
 
         spec.SetAt(SpecField.BootstrapFromSnapshot, source);
@@ -149,7 +161,12 @@ internal static class RecoveryCommands
             each.Says(ConditionTypes.Ready) || each.Says(ConditionTypes.Stalled) ||
             each.Condition(ConditionTypes.Degraded).Text("reason") == Reasons.RestoreFailed);
         if (!copy.Says(ConditionTypes.Ready))
-            throw new PluginException(copy.Status.Text(StatusField.Message));
+        {
+            throw new PluginException(
+                $"the cluster {name} was created, but is not ready. {copy.Status.Text(StatusField.Message)} To see " +
+                $"what to do, run kubectl kv status {copy.Arguments}");
+        }
+
         run.Screen.Line($"{name} is ready. It has no backups of its own yet.", Tone.Good);
         return 0;
     }

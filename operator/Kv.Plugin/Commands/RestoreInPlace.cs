@@ -32,7 +32,7 @@ internal static class RestoreInPlace
         string entity = $"{ClusterView.Restores}/{created.Name()}";
         string withdrawal = $"kubectl delete kvr {created.Name()} -n {created.Text("metadata.namespace")}";
         if ((from[OriginField.Survivor] ?? from[OriginField.Standby]) is null)
-            run.Screen.Line($"Until the restored cluster serves, {withdrawal} withdraws it.");
+            run.Screen.Line($"To withdraw the restore before the restored cluster serves, run {withdrawal}");
         JsonNode restore = await run.Change.FollowAsync(entity, HasEnded, RestoreField.Message);
         if (restore.Text(RestoreField.Phase) != nameof(RestorePhase.Done))
             throw new PluginException(restore.Text(RestoreField.Message));
@@ -72,9 +72,19 @@ internal static class RestoreInPlace
             if (HasEnded(restore))
                 throw new PluginException(restore.Text(RestoreField.Message));
             if (newRevision is not null && (long?)restore.At(RestoreField.BasisNewRevision) != newRevision)
-                throw new PluginException("the operator ignores --new-revision. Upgrade it and its CRDs first");
+            {
+                throw new PluginException(
+                    "the operator ignores --new-revision, so nothing was restored. Upgrade the operator and its " +
+                    "CRDs first");
+            }
+
             if (restore.Text(RestoreField.BasisBucketAsOf) != asOf)
-                throw new PluginException("the operator ignores --bucket-as-of. Upgrade it and its CRDs first");
+            {
+                throw new PluginException(
+                    "the operator ignores --bucket-as-of, so nothing was restored. Upgrade the operator and its " +
+                    "CRDs first");
+            }
+
             PlanList.Write(change.Screen, restore.Text(RestoreField.PlanSummary));
             await change.ConfirmAsync();
             return restore.Text(RestoreField.PlanId);

@@ -78,13 +78,18 @@ internal static class RoutineCommands
                 .Select(each => each.Text(MemberField.Name)),
         ];
         if (!healthy.Contains(member))
-            throw new PluginException($"{member} is not one of the healthy voters [{string.Join(", ", healthy)}]");
+        {
+            throw new PluginException(
+                $"{member} is not one of the healthy voters. Choose one of these: {string.Join(", ", healthy)}");
+        }
+
         await run.Change.AnnotateAsync(Names.MoveLeader, member);
         cluster = await run.Change.FollowAsync(each => each.Annotation(Names.MoveLeader) != member);
         if (cluster.Status.Text(StatusField.Leader) != member)
         {
             throw new PluginException(
-                $"the leader is still {cluster.Status.Text(StatusField.Leader)}. The events say why");
+                $"the leader is still {cluster.Status.Text(StatusField.Leader)}. To see why, read the events with " +
+                $"kubectl describe kvcluster {cluster.Arguments}");
         }
 
         run.Screen.Line($"{member} is the leader.", Tone.Good);
@@ -94,7 +99,11 @@ internal static class RoutineCommands
     private static async Task<int> RestartAsync(Invocation run)
     {
         if (await run.Change.ReadUnpausedAsync() is { IsOutOfService: true } idle)
-            throw new PluginException(idle.Status.Text(StatusField.Message));
+        {
+            throw new PluginException(
+                $"{run.Name} does not serve, so it was not restarted. {idle.Status.Text(StatusField.Message)}");
+        }
+
         await run.Change.PatchAsync(JsonPaths.Nest(
             ClusterField.PodMetadataAnnotations,
             new JsonObject { ["kubectl.kubernetes.io/restartedAt"] = Screen.Moment(DateTimeOffset.UtcNow) }));
@@ -126,7 +135,8 @@ internal static class RoutineCommands
         if (!cluster.IsAsleep)
         {
             throw new PluginException(
-                $"{cluster.Status.Text(StatusField.Message)} To withdraw, run {cluster.WakeCommand}");
+                $"{run.Name} has not hibernated. {cluster.Status.Text(StatusField.Message)} To withdraw the request, " +
+                $"run {cluster.WakeCommand}");
         }
 
         run.Screen.Line(cluster.HibernationNotice, Tone.Good);
@@ -137,7 +147,13 @@ internal static class RoutineCommands
     {
         ClusterView cluster = await run.Change.ReadUnpausedAsync();
         if (cluster is { IsReplaced: true, IsSealed: false })
-            run.Screen.Line("A standby has replaced this cluster. Awake, it can be a second writer.", Tone.Bad);
+        {
+            run.Screen.Line(
+                "A standby has replaced this cluster. Once this cluster is awake, it can be a second writer: both " +
+                "sites may take writes, and neither gets those of the other.",
+                Tone.Bad);
+        }
+
         if (cluster.Annotation(Names.HibernateWithoutSnapshot).Length > 0)
             await run.Change.AnnotateAsync(Names.HibernateWithoutSnapshot, null);
         await run.Change.PatchAsync(JsonPaths.Nest(ClusterField.Hibernated, null));

@@ -47,7 +47,11 @@ internal sealed class StandbyCommand(ClusterChange source, ClusterChange standby
     private static async Task<int> RunAsync(Invocation run)
     {
         if (run.Of(OtherSite.Print) && run.Of(SecretsOnly))
-            throw new PluginException("Secrets are never printed. Pass either --print or --secrets-only");
+        {
+            throw new PluginException(
+                "--print and --secrets-only cannot be combined, because Secrets are never printed");
+        }
+
         ClusterView from = await run.Change.ReadAsync();
         ClusterChange standby = OtherSite.Of(run);
         Kubectl to = standby.Kubectl with { Namespace = await standby.Kubectl.ResolveNamespaceAsync() };
@@ -218,7 +222,7 @@ internal sealed class StandbyCommand(ClusterChange source, ClusterChange standby
         long? timeline = (await source.ReadAsync()).Status.Number(StatusField.ArchiveTimeline);
         if (timeline is null || (await standby.ReadAsync()).Status.At(StatusField.StandbyRevision) is not null)
             return false;
-        Screen.Line($"The source writes the timeline {timeline}, so the standby gets that in spec.standby.timeline.");
+        Screen.Line($"Setting spec.standby.timeline to {timeline}, which is the timeline that the source writes.");
         await standby.PatchAsync(JsonPaths.Nest(ClusterField.StandbyTimeline, timeline));
         return true;
     }

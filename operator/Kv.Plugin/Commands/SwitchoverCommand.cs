@@ -46,12 +46,19 @@ internal sealed class SwitchoverCommand(ClusterChange source, ClusterChange stan
         ClusterView from = await source.ReadUnpausedAsync();
         JsonNode? restore = await FindAsync(from);
         if (restore is null && callsOff)
-            throw new PluginException($"no switchover is under way, and {source.Title} has no seal");
+        {
+            throw new PluginException(
+                $"there is nothing to call off, because no switchover is under way, and {source.Title} is not sealed");
+        }
+
         string entity = restore is null ? await CreateAsync(from) : $"{ClusterView.Restores}/{restore.Name()}";
         string? failure = callsOff ? null : await TrySwitchAsync(entity, TimeSpan.FromSeconds(seconds));
         if (callsOff && restore.Text(RestoreField.Phase) is nameof(RestorePhase.Switching) or nameof(RestorePhase.Done))
         {
-            standby.Screen.Line("It is too late to call the switchover off. Mend what the standby reports.", Tone.Bad);
+            standby.Screen.Line(
+                "It is too late to call the switchover off, because the standby's promotion has begun. If the " +
+                "promotion does not end, correct the problem that the standby reports below.",
+                Tone.Bad);
         }
         else if (callsOff || failure is not null)
         {
@@ -67,7 +74,7 @@ internal sealed class SwitchoverCommand(ClusterChange source, ClusterChange stan
         }
 
         if (restore.Text(RestoreField.Phase) != nameof(RestorePhase.Done))
-            throw new PluginException($"{restore.Text(RestoreField.Message)} The source stays sealed");
+            throw new PluginException(DescribeFailure(restore));
         await FinishAsync(from);
         return callsOff ? throw new PluginException("it was too late to call the switchover off") : 0;
     }
@@ -132,7 +139,7 @@ internal sealed class SwitchoverCommand(ClusterChange source, ClusterChange stan
         }
         else
         {
-            source.Screen.Line("The source does not stop by itself, so it gets spec.hibernated.");
+            source.Screen.Line("The source does not stop by itself, so this command sets its spec.hibernated.");
             await source.AnnotateAsync(Names.HibernateWithoutSnapshot, "true");
             await source.PatchAsync(JsonPaths.Nest(ClusterField.Hibernated, true));
         }

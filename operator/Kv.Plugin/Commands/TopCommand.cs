@@ -74,7 +74,7 @@ internal static class TopCommand
     private static void ShowUsage(Invocation run, PrefixesResponse usage)
     {
         ShowPrefixes(run, usage.Prefixes, "HISTORY");
-        run.Screen.Line("Writes and history are replaced revisions and deletions, which wait for a compaction.");
+        run.Screen.Line("WRITES and HISTORY count old values and deletions, which stay until the next compaction.");
         if (usage.Quotas.Count == 0)
             return;
         var fullest = usage.Quotas.OrderByDescending(each => each.IsExceeded).ThenByDescending(ShareOf);
@@ -102,7 +102,7 @@ internal static class TopCommand
                 .Take(run.Of(Limit)).Select(each => (
                     new[] { each.Name, each.Kind, Screen.Count(each.Requests), Screen.Bytes(each.ResponseBytes) },
                     Tone.Plain)));
-        run.Screen.Line("These are one member's calls since its start. Only a user with the root role sees them.");
+        run.Screen.Line("These are the calls to one member since it started. Seeing them needs the root role.");
     }
 
     private static void ShowPrefixes(Invocation run, IReadOnlyList<PrefixRow> rows, string lastColumn)

@@ -14,10 +14,12 @@ internal static class UndoCommand
 {
     private const int ExitConflicts = 3;
 
-    private static readonly Option<string> Prefix = new("--prefix") { Description = "of the keys", Required = true };
+    private static readonly Option<string> Prefix =
+        new("--prefix") { Description = "the prefix of the keys to revert", Required = true };
+
     private static readonly Option<string?> Match = Text("--match", "only keys that contain this regular expression");
-    private static readonly Option<bool> Deletes = new("--delete-new") { Description = "also delete newer keys" };
-    private static readonly Option<bool> Prints = new("--print") { Description = "only print the first Job" };
+    private static readonly Option<bool> Deletes = Flag("--delete-new", "also delete keys that were created later");
+    private static readonly Option<bool> Prints = Flag("--print", "only print the Job that lists the changes");
 
     public static Subcommand It { get; } = Subcommand.Of(
         "undo",

@@ -98,8 +98,9 @@ internal sealed class Screen(TextWriter output, TextReader input, int width, boo
             await output.WriteLineAsync();
         if (typed?.Trim() == name)
             return;
-        throw new PluginException(
-            typed is null ? "nothing was changed. In a script, add --yes" : "nothing was changed");
+        throw new PluginException(typed is null
+            ? "nothing was changed, because there was no answer. In a script, add --yes"
+            : $"nothing was changed, because the answer was not {name}");
     }
 
     public static string Bytes(long? bytes)

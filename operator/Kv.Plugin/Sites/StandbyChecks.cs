@@ -42,9 +42,18 @@ internal static class StandbyChecks
     public static TargetKind Classify(ClusterView source, ClusterView target, JsonNode[] restores)
     {
         if (target.Json.Text("metadata.uid") == source.Json.Text("metadata.uid"))
-            throw new PluginException("name the standby with --to-context, --to-namespace or --to-cluster");
+        {
+            throw new PluginException(
+                "a cluster cannot be its own standby, so name the standby with --to-context, --to-namespace or " +
+                "--to-cluster");
+        }
+
         if (target.Spec.IsTrue(SpecField.Paused))
-            throw new PluginException($"{target.Arguments} is paused. Set spec.paused to false");
+        {
+            throw new PluginException(
+                $"{target.Arguments} is paused, so its operator would not act. Set spec.paused to false");
+        }
+
         if (target.Status.At(StatusField.Recovery) is not null)
             throw new PluginException($"{target.Arguments} is being promoted or restored. Wait until that has ended");
         if (target.Id == "")
@@ -73,8 +82,8 @@ internal static class StandbyChecks
         if (target.SourceId is { Length: > 0 } followed && followed != source.Id)
         {
             throw new PluginException(
-                $"{target.Arguments} has the data of the cluster {followed}, but the source is {source.Id}. To make it " +
-                "follow that source, run this command again");
+                $"{target.Arguments} has the data of the cluster {followed}, but the source is {source.Id}. To make " +
+                "it follow that source, run this command again");
         }
     }
 

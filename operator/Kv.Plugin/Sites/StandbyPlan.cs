@@ -29,7 +29,8 @@ internal sealed record StandbyPlan(ClusterView Source, ClusterView Target, Targe
     /// <summary>Whether the plan changes the spec of an existing KvCluster.</summary>
     public bool NeedsPatch => Kind == TargetKind.OldSource || Redirection is not null;
 
-    public bool ChangesAnything => Kind == TargetKind.NewSite || NeedsPatch || Target.Spec.IsTrue(SpecField.Hibernated) ||
+    public bool ChangesAnything =>
+        Kind == TargetKind.NewSite || NeedsPatch || Target.Spec.IsTrue(SpecField.Hibernated) ||
         Copies.Any(each => each.State == CopyState.ToCreate);
 
     public JsonObject Manifest

@@ -16,9 +16,11 @@ internal static class StandbyWarnings
         JsonNode? own = ClusterView.ArchiveDestinationIn(plan.Spec);
         if (SiteBucket.IsSame(own, plan.Source.ArchiveDestination))
         {
-            yield return $"Both sites keep their backups in {SiteBucket.Describe(own)}. If that is lost with one " +
-                "site, the other has no archive. " +
-                (plan.Kind == TargetKind.NewSite ? "Name another with --bucket." : "Change this site's destinations.");
+            yield return $"Both sites keep their backups in {SiteBucket.Describe(own)}. If that store is lost " +
+                "with one site, the other site has no archive either. " +
+                (plan.Kind == TargetKind.NewSite
+                    ? "Give the new site its own bucket with --bucket."
+                    : "Give the standby's site its own destinations in its spec.");
         }
 
         if (surplusUsers.Count > 0)
@@ -40,7 +42,7 @@ internal static class StandbyWarnings
                 .Select(each => $"{each.Kind} {each.Name}"),
         ];
         if (needed.Length > 0)
-            yield return $"These are not copied, and must exist at the new site: {string.Join(", ", needed)}.";
+            yield return $"These objects are not copied, so create them at the new site: {string.Join(", ", needed)}.";
 
         string[] local =
             [SpecField.ClientServiceAnnotations, SpecField.SchedulingNodeSelector, SpecField.SchedulingAffinity];

@@ -25,7 +25,10 @@ internal sealed class SwitchoverManifests(ClusterChange source, ClusterChange st
             ? await OfSealAsync(from, standby, all)
             : Array.Find(all, each => !RestorePhases.HasEnded(each));
         if (restore is null && callsOff)
-            throw new PluginException($"no switchover is under way, and {source.Title} has no seal");
+        {
+            throw new PluginException(
+                $"there is nothing to call off, because no switchover is under way, and {source.Title} is not sealed");
+        }
 
         if (restore is null)
             await PrintRequestAsync(from, to, all);
@@ -34,7 +37,7 @@ internal sealed class SwitchoverManifests(ClusterChange source, ClusterChange st
         else if (restore.Text(RestoreField.Phase) == nameof(RestorePhase.Done))
             PrintEnd(from, to);
         else if (RestorePhases.HasEnded(restore))
-            throw new PluginException($"{restore.Text(RestoreField.Message)} The source stays sealed");
+            throw new PluginException(DescribeFailure(restore));
         else if (restore.Text(RestoreField.Phase) == nameof(RestorePhase.Switching))
             PrintWait(restore, callsOff ? "It is too late to call the switchover off. " : "");
         else if (callsOff)

@@ -66,26 +66,33 @@ internal static class Switchovers
         if (to.Id != "" || to.Status.At(StatusField.Recovery) is not null)
         {
             throw new PluginException(
-                "the standby has been promoted since, so the source stays sealed. Hibernate it, unless it has " +
-                "stopped by itself");
+                "the standby has been promoted since the source was sealed, so the source must stay sealed. Unless " +
+                "the source has stopped by itself, stop it with kubectl kv hibernate");
         }
     }
 
     public static void RequirePair(ClusterView from, ClusterView to)
     {
         if (from.Id == "")
-            throw new PluginException($"{from.Arguments} does not serve. Name the source first, and then the standby");
+        {
+            throw new PluginException(
+                $"{from.Arguments} does not serve, so it cannot be the source. Name the source first, and the " +
+                "standby with --to-context, --to-namespace or --to-cluster");
+        }
+
         if (to.Status.Text(StatusField.StandbySourceId) == "" && to.Says(ConditionTypes.Following, "False"))
         {
             throw new PluginException(
-                $"{to.Arguments} does not follow. {to.Condition(ConditionTypes.Following).Text("message")}");
+                $"{to.Arguments} does not follow its source. " +
+                to.Condition(ConditionTypes.Following).Text("message"));
         }
 
         if (to.Status.Text(StatusField.StandbySourceId) != from.Id)
         {
             throw new PluginException(
                 $"{to.Arguments} is not a standby with data of the cluster {from.Id}. Check --to-context, " +
-                "--to-namespace and --to-cluster");
+                "--to-namespace and --to-cluster. If they are right, the source may have been restored or rebuilt. " +
+                $"Then make the standby follow it first: {SiteHints.Command("standby", from, to)}");
         }
     }
 
@@ -101,8 +108,8 @@ internal static class Switchovers
             string names = string.Join(", ", users.Copies
                 .Where(each => each is { IsSecret: true, State: CopyState.Differs }).Select(each => each.Name));
             return names == "" ? null :
-                $"Warning: These Secrets have another password at the standby: {names}. After the switchover only " +
-                "that one works, so give it to their clients when they move.";
+                $"Warning: These Secrets have another password at the standby: {names}. After the switchover, " +
+                "only the standby's passwords work, so give those to the clients when they move.";
         }
         catch (PluginException exception)
         {
@@ -110,13 +117,19 @@ internal static class Switchovers
         }
     }
 
+    /// <summary>Builds the error for a switchover that has ended without a promotion, and without a key for the seal.
+    /// </summary>
+    public static string DescribeFailure(JsonNode restore) =>
+        $"{restore.Text(RestoreField.Message)} The source stays sealed, so it takes no writes. To see what to do, " +
+        "run kubectl kv status at both sites";
+
     /// <summary>Builds the message that the user gets once the standby accepts writes.</summary>
     public static string MoveNotice(ClusterView promoted)
     {
         long seconds = promoted.Spec.Number(SpecField.StandbyLeaseWaitSeconds) ?? StandbySpec.DefaultLeaseWaitSeconds;
         return "The standby serves now. Move the clients to it. " + (seconds > 0 && !IsEarlierRelease(promoted)
             ? $"Each lease waits at least {seconds} seconds for its first renewal there."
-            : "Each lease has only its own TTL for a renewal there.");
+            : "A lease expires unless its client renews it there within its TTL.");
     }
 
     private static string[] RequestOf(JsonNode? restore) => restore.Text(RestoreField.PlanSealRequest).Split('/');

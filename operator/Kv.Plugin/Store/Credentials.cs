@@ -43,7 +43,8 @@ internal sealed class Credentials : ICertificateReader
             if (found._tls is null)
             {
                 throw new PluginException(
-                    $"you may read none of the Secrets {string.Join(", ", names)}. Name another one with --secret");
+                    $"{cluster.Name} uses TLS, but none of the Secrets {string.Join(", ", names)} can be read. Name " +
+                    "another Secret with a certificate in --secret");
             }
         }
 

@@ -42,7 +42,8 @@ internal sealed class StoreSession(ForwardedPort port, Credentials credentials, 
             throw new PluginException(cluster.HibernationNotice);
         Credentials credentials = await Credentials.FindAsync(kubectl, cluster, secret);
         JsonNode pod = ChoosePod((await listing).Items("items"), cluster, member) ?? throw new PluginException(
-            $"{member ?? name} has no running pod that you may list. Run kubectl kv status {cluster.Arguments}");
+            $"{member ?? name} has no running pod, or you are not allowed to list pods. Run kubectl kv status " +
+            cluster.Arguments);
 
         // The port is forwarded to localhost, so verify the certificate against the member's advertised host name,
         // which the certificates of all issuers contain.
