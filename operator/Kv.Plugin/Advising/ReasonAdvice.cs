@@ -44,14 +44,15 @@ internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceTex
         new(
             Reasons.NotAllowed,
             $"A quota, a policy, missing permissions or an unreachable webhook blocks an object.",
-            $"Fix the problem that the message describes. The operator retries."),
+            $"Follow the message: change the quota or the policy, or give the spec settings that the policy allows. " +
+            $"The operator retries, and meanwhile does the work that is safe without the refused object."),
     ];
 
     private static readonly ReasonAdvice[] Members =
     [
         new(
             Reasons.MemberDown,
-            $"A voter is not serving.",
+            $"A voter is not serving. The message says if its node is down.",
             $"Usually nothing. The operator " +
             $"{Link("restarts it, then replaces it", "operate/repair.md#automatic-repair")}."),
         new(
@@ -68,10 +69,8 @@ internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceTex
         new(
             Reasons.PodUnschedulable,
             $"No Kubernetes node fits the pod.",
-            $"Read the scheduler's message. It speaks of an affinity also if a {Code("Required")} spread finds no " +
-            $"free node. {Link("Check the nodes", "operate/scale-and-place.md#place-members")}, " +
-            $"{Code("spec.resources")}, {Code("spec.scheduling")} and the storage class. A scale-up that waits here " +
-            $"can block drains, so add a node or scale back."),
+            $"Follow the message. {Link("Check the nodes", "operate/scale-and-place.md#place-members")}, " +
+            $"{Code("spec.resources")}, {Code("spec.scheduling")} and the storage class."),
         new(
             Reasons.PodImageMissing,
             $"The image cannot be pulled.",

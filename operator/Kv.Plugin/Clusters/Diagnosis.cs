@@ -19,6 +19,10 @@ internal static class Diagnosis
 
     private static readonly TimeSpan RepairShownFor = TimeSpan.FromDays(7);
 
+    /// <summary>The reasons that keep members from running although their data is intact.</summary>
+    private static readonly string[] CurableWithoutRecovery =
+        [Reasons.PodImageMissing, Reasons.PodOutOfMemory, Reasons.NotAllowed];
+
     /// <summary>Lists each of the cluster's problems once, with the serious problems before the warnings.</summary>
     public static IReadOnlyList<Problem> Of(ClusterView cluster, MemberPods pods, DateTimeOffset now)
     {
@@ -118,18 +122,25 @@ internal static class Diagnosis
 
         return new Problem(title, message, ChooseAdvice(cluster, condition, reason), condition.IsSerious)
         {
-            Command = ChooseCommand(cluster, reason),
+            Command = ChooseCommand(cluster, reason, message),
         };
     }
 
-    private static string? ChooseCommand(ClusterView cluster, string reason) => reason switch
+    private static string? ChooseCommand(ClusterView cluster, string reason, string message) => reason switch
     {
+        Reasons.NotAllowed when QuotesAdmissionPolicy(message) => cluster.EditCommand,
         Reasons.Replaced when cluster.IsAsleep => SiteHints.CommandToFollowFrom(cluster),
         Reasons.SourceReplaced => SiteHints.CommandToFollowSuccessor(cluster),
         Reasons.SourceRestored or Reasons.SourceRebuilt or Reasons.OtherCluster or Gap when cluster.IsStandby =>
             SiteHints.CommandToFollowAgain(cluster),
         _ => NextCommands.For(reason, cluster.Name, cluster.Scope),
     };
+
+    /// <summary>Whether a message quotes the API server's denial by a policy or a webhook, about which the namespace's
+    /// quotas say nothing.</summary>
+    private static bool QuotesAdmissionPolicy(string message) =>
+        message.Contains("ValidatingAdmissionPolicy", StringComparison.Ordinal) ||
+        message.Contains("admission webhook", StringComparison.Ordinal);
 
     /// <summary>Whether the operator would handle the problem by itself if the cluster were not paused.</summary>
     private static bool IsHeldUpByPause(ClusterView cluster, string reason) =>
@@ -217,8 +228,8 @@ internal static class Diagnosis
             "A restore has stopped the members. Follow it with kubectl get kvr.",
         Reasons.QuorumLost or Reasons.DataLost when cluster.IsReplaced =>
             "A standby has replaced this cluster. While that site serves, a recovery here makes a second writer.",
-        Reasons.QuorumLost when HasProblem(cluster, Reasons.PodImageMissing, Reasons.PodOutOfMemory) =>
-            "First correct the faults of the pods below, which needs no recovery. Then look at the status again.",
+        Reasons.QuorumLost when HasProblem(cluster, CurableWithoutRecovery) =>
+            "First correct the other faults listed here, which needs no recovery. Then look at the status again.",
         Reasons.Sealed when cluster.IsSealed =>
             "Check the standby's status. Then run the switchover again to finish it, or add --call-off to end it.",
         Gap when cluster.IsStandby => Advice.For(Reasons.SourceRestored),

@@ -80,6 +80,7 @@ public sealed class PluginTests
 
     [Theory]
     [InlineData("QuorumLost PodImageMissing", "(?s)needs no recovery.*kubectl edit kvcluster demo")]
+    [InlineData("QuorumLost NotAllowed", "(?s)needs no recovery.*kubectl describe resourcequota")]
     [InlineData("QuorumLost PodUnschedulable", "(?s)kubectl kv recover.*kubectl describe pods")]
     public void A_recovery_is_not_advised_for_a_mistake_in_the_spec(string reasons, string screen)
     {
@@ -88,6 +89,18 @@ public sealed class PluginTests
         cluster.Status.Conditions = [new() { Type = "Degraded", Status = "True", Reason = "QuorumLost" }];
 
         Assert.Matches(screen, StatusOf(cluster, DateTimeOffset.UtcNow));
+    }
+
+    [Theory]
+    [InlineData("ValidatingAdmissionPolicy 'images' denied request")]
+    [InlineData("admission webhook \"images\" denied the request")]
+    public void A_denial_by_a_policy_leads_to_the_spec_and_not_to_the_quotas(string message)
+    {
+        V1KvCluster cluster = PageSamples.Healthy("demo");
+        cluster.Status.Conditions =
+            [new() { Type = "Degraded", Status = "True", Reason = "NotAllowed", Message = message }];
+
+        Assert.Contains("kubectl edit kvcluster demo", StatusOf(cluster, DateTimeOffset.UtcNow), Ordinal);
     }
 
     [Fact]
