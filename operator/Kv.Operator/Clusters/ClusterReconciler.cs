@@ -164,7 +164,7 @@ public sealed class ClusterReconciler(
         ClusterRecord intent = step.Action.RecordIntent(observation.Observed.Record, observation.Observed.Now);
         return new PlannedPass(preparation.Layout, observation, step, intent)
         {
-            RetriesRefusedAction = state.WasRefused(step.Action),
+            RetriesRefusedAction = state.WasRefused(step.Action, state.View),
         };
     }
 
@@ -180,6 +180,7 @@ public sealed class ClusterReconciler(
     private TimeSpan? DelayAfter(ClusterAction action, string key) => action switch
     {
         ClusterAction.Nothing => defaults.Pace.BetweenPolls(Heartbeat),
+        ClusterAction.Blocked when _states.GetValueOrDefault(key)?.MayHaveOtherWork == true => DelayAfterAction,
         ClusterAction.Blocked => Heartbeat,
         ClusterAction.Wait wait =>
             _states.GetValueOrDefault(key)?.PauseBeforeNext(wait.Why, wait.Recheck) ?? wait.Recheck,

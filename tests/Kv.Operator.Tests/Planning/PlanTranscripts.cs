@@ -54,6 +54,9 @@ public sealed class PlanTranscripts
                 _observed =
                     _observed with { Alarms = [.. _observed.Alarms, new ObservedAlarm(id, KindOf(command.Words[0]))] };
                 return "";
+            case "refuse":
+                Refuse(command);
+                return "";
             case "plan":
                 return Plan();
             default:
@@ -250,7 +253,18 @@ public sealed class PlanTranscripts
         Hashes = command.Has("compared") ? Disagreement : null,
     });
 
-    private string Plan()
+    /// <summary>Has the API server refuse the action that the plan chooses now.</summary>
+    private void Refuse(Command command)
+    {
+        var problem = new ClusterAction.Blocked(BlockReason.NotAllowed, "(why)");
+        var refusal = new RefusedAction(Decide().Action, problem, Ago(command, "ago") ?? Now)
+        {
+            CuredByVersion = command.Has("cured-by") ? command.Text("cured-by") : null,
+        };
+        _observed = _observed with { Refusals = [.. _observed.Refusals, refusal] };
+    }
+
+    private Decision Decide()
     {
         ObservedCluster observed = _observed with
         {
@@ -262,7 +276,12 @@ public sealed class PlanTranscripts
                 .. _answers.Select(each => each.LeaderId == 0 ? each : each with { LeaderId = _leader }),
             ],
         };
-        (PlanRule rule, ClusterAction action) = ClusterPlan.Explain(_desired, observed);
+        return ClusterPlan.Explain(_desired, observed);
+    }
+
+    private string Plan()
+    {
+        (PlanRule rule, ClusterAction action) = Decide();
         IEnumerable<string> details = action.GetType().GetProperties(BindingFlags.Public | BindingFlags.Instance)
             .Where(property => !Hidden.Contains(property.Name))
             .Select(property => (property.Name, Value: $"{property.GetValue(action)}"))

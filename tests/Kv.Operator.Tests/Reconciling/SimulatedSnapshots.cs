@@ -13,11 +13,16 @@ public sealed class SimulatedSnapshots(MemoryApi api, TimeProvider clock)
     /// <summary>Whether snapshots fail.</summary>
     public bool DoFail { get; set; }
 
+    /// <summary>Returns the API server's refusal of the pod of a snapshot's Job, or null if it accepts the pod.
+    /// </summary>
+    public Func<string?> RefusalOfPod { get; set; } = () => null;
+
     public void Tick()
     {
+        string obstacle = RefusalOfPod() ?? Awaited;
         foreach (V1KvSnapshot snapshot in api.All<V1KvSnapshot>().Where(each => !SnapshotReport.IsOver(each)))
         {
-            (string phase, string reason, string message) = (Awaited, snapshot.Status?.Phase, DoFail) switch
+            (string phase, string reason, string message) = (obstacle, snapshot.Status?.Phase, DoFail) switch
             {
                 ({ Length: > 0 } awaited, _, _) => (SnapshotReport.Pending, "ClaimMissing", awaited),
                 (_, not SnapshotReport.Running, _) => (SnapshotReport.Running, "Running", "It is taken."),

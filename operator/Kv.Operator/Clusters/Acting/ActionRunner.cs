@@ -27,6 +27,7 @@ internal sealed class ActionRunner(
     public async Task<ClusterAction> RunAsync(PlannedPass pass, ReconcileState state, CancellationToken token)
     {
         ClusterAction action = pass.Step.Action;
+        state.MayHaveOtherWork = false;
         try
         {
             if (!action.IsPassive)
@@ -47,7 +48,7 @@ internal sealed class ActionRunner(
             return action;
         }
         catch (KubernetesException exception) when (
-            exception.IsForbidden && action is ClusterAction.RestartPod { RollsTo.Length: > 0 } restart)
+            ApiRefusal.IsNotAllowed(exception) && action is ClusterAction.RestartPod { RollsTo.Length: > 0 } restart)
         {
             // Later passes report the refused restart, and run other actions until the rollout tries it again.
             string error = ApiRefusal.Describe(exception);
@@ -56,15 +57,23 @@ internal sealed class ActionRunner(
         }
         catch (KubernetesException exception) when (exception.IsRefusal)
         {
-            state.Refused = action;
+            var refusal = new RefusedAction(action, ApiRefusal.ToProblem(exception), pass.Observation.Observed.Now);
+            if (!exception.IsOverQuota)
+                refusal = refusal with { CuredByVersion = await FindCuringVersionAsync(pass, refusal, state, token) };
+
             ClusterRecord record = await RecordRefusedPodAsync(pass, state.View!, exception, token);
-            return await ReportAsync(pass with { Record = record }, ApiRefusal.ToProblem(exception), state, token);
+            return await ReportAsync(pass with { Record = record }, refusal, state, token);
+        }
+        catch (KubernetesException exception) when (ApiRefusal.IsWebhookDown(exception))
+        {
+            var refusal = new RefusedAction(action, ApiRefusal.ToProblem(exception), pass.Observation.Observed.Now);
+            return await ReportAsync(pass, refusal, state, token);
         }
         catch (BlockedException exception)
         {
-            state.Refused = action;
             var problem = new ClusterAction.Blocked(exception.BlockReason, exception.Message);
-            return await ReportAsync(pass, problem, state, token);
+            var refusal = new RefusedAction(action, problem, pass.Observation.Observed.Now);
+            return await ReportAsync(pass, refusal, state, token);
         }
     }
 
@@ -81,7 +90,11 @@ internal sealed class ActionRunner(
         // that the API server had refused, because the status is not saved before such a retry.
         ClusterRecord result = action.RecordResult(pass.Record, pass.Observation.Observed.Now);
         if (pass.RetriesRefusedAction || !ReferenceEquals(result, pass.Record))
-            await recorder.SaveAsync(pass with { Record = result }, token);
+        {
+            RefusedAction[] remaining = [.. pass.Step.Refusals.Where(refusal => !refusal.IsRepeatedBy(action))];
+            Step step = pass.Step with { Refusals = remaining, LaterProblem = null };
+            await recorder.SaveAsync(pass with { Record = result, Step = step }, token);
+        }
     }
 
     /// <summary>Returns the record (the operator's own state in the KvCluster's status) to save after the API server
@@ -103,12 +116,46 @@ internal sealed class ActionRunner(
         return TemplateRules.OnRefusal(context, create.Member, refusal.Status.Message ?? "", wouldSpecCure);
     }
 
-    /// <summary>Saves a status that names the problem in place of the refused action, and returns the problem.
-    /// </summary>
-    private async Task<ClusterAction> ReportAsync(
-        PlannedPass pass, ClusterAction.Blocked problem, ReconcileState state, CancellationToken token)
+    /// <summary>Returns the target version of an upgrade that waits for its snapshot, if the API server has refused a
+    /// member's pod and would accept that pod with this version. Returns null in any other case.</summary>
+    private async Task<string?> FindCuringVersionAsync(
+        PlannedPass pass, RefusedAction refusal, ReconcileState state, CancellationToken token)
     {
-        Step blocked = Step.ForProblem(pass.Step.Desired, problem) with { IsProtected = pass.Step.IsProtected };
+        if (refusal.MemberOfPod is not { } member || UpgradeRules.AwaitingSnapshot(state.View!) is not { } upgrade)
+            return null;
+
+        // The trial pod differs a little from the member's pod. It proves something about the version only if the API
+        // server refuses the same trial pod with the old version.
+        if (await _executor.AdmitsSpecAsync(pass.Layout, pass.Observation, member, token))
+            return null;
+        bool isCured = await _executor.AdmitsSpecAsync(pass.Layout.AfterUpgrade(), pass.Observation, member, token);
+        return isCured ? upgrade.To : null;
+    }
+
+    /// <summary>Remembers a refusal, and saves a status that names it in place of the action. If several actions are
+    /// refused, the status is the same whichever of them this pass has tried.</summary>
+    /// <returns>The problem of the refused action that comes first in the plan.</returns>
+    private async Task<ClusterAction> ReportAsync(
+        PlannedPass pass, RefusedAction refusal, ReconcileState state, CancellationToken token)
+    {
+        List<RefusedAction> refusals = [.. pass.Step.Refusals];
+        int known = refusals.FindIndex(each => each.IsRepeatedBy(refusal.Action));
+        bool wasDue = known >= 0 && refusal.At - refusals[known].At >= pass.Step.Desired.Times.BetweenRefusals;
+        state.MayHaveOtherWork = known < 0 || wasDue;
+        state.Refusals.Add(refusal);
+        if (known < 0)
+            refusals.Add(refusal);
+        else
+            refusals[known] = refusal;
+
+        ClusterAction.Blocked problem = RefusalAdvice.Report(state.View!, refusals[0]);
+        Step blocked = Step.ForProblem(pass.Step.Desired, problem) with
+        {
+            IsProtected = pass.Step.IsProtected,
+            OtherProblem = pass.Step.OtherProblem,
+            LaterProblem = pass.Step.LaterProblem,
+            Refusals = refusals,
+        };
         await recorder.SaveAndAnnounceAsync(pass with { Step = blocked }, state.Recording, token);
         return problem;
     }

@@ -201,6 +201,10 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
 
     public string HostOf(string member) => $"{member}.{PeerService}.{Namespace}.svc.{defaults.ClusterDomain}";
 
+    /// <summary>Returns the layout in which the members get the image that the spec asks for, even if the upgrade to
+    /// that image still waits for its snapshot.</summary>
+    public ClusterLayout AfterUpgrade() => new(cluster, defaults) { Spec = Spec, MemberImage = Images.Requested };
+
     /// <summary>Returns the pull policy for a container with this image, which is normally the spec's. IfNotPresent
     /// becomes Never for an image of the default repository if the operator is set not to pull those. The project
     /// publishes nothing under that name, so a pull could fetch a stranger's image.</summary>

@@ -73,7 +73,7 @@ public sealed record ImageRules(string? Named, string? Settled, string Default)
 
     /// <summary>The image that the cluster should run. If the spec names no image, an existing cluster keeps the image
     /// that it has, so that upgrading the operator restarts no members.</summary>
-    private string Requested => Named ?? Settled ?? Default;
+    public string Requested => Named ?? Settled ?? Default;
 
     private bool IsChange => HasFormed && Settled is not null && Settled != Requested;
 

@@ -86,9 +86,11 @@ public sealed class ReconcileState
     /// empty if the object was deleted.</summary>
     public ConcurrentDictionary<string, string> Applied { get; } = new();
 
-    /// <summary>The last planned action if it was refused, usually by the API server; null if it succeeded. A pass that
-    /// retries the action does not report it as in progress again.</summary>
-    public ClusterAction? Refused { get; set; }
+    public RefusalMemory Refusals { get; } = new();
+
+    /// <summary>Whether the last pass has met a refusal that its plan did not expect, or has had to put other work off
+    /// for a retry. The next pass then follows at once, so that the later rules get their turn.</summary>
+    public bool MayHaveOtherWork { get; set; }
 
     /// <summary>The restart of a rolling update that the API server has refused; null if there is none. Other actions
     /// run until the restart is tried again, because one of them may make room for the new pod.</summary>
@@ -112,23 +114,24 @@ public sealed class ReconcileState
     }
 
     /// <summary>Whether the API server has refused the last attempt at this action. The pass then retries the action
-    /// before it saves the status, so that the status does not alternate between "in progress" and "blocked". The
-    /// result is always false for the kinds of action that are not listed here.</summary>
-    public bool WasRefused(ClusterAction action) => action switch
+    /// before it saves the status, so that the status does not alternate between "in progress" and "blocked".</summary>
+    public bool WasRefused(ClusterAction action, PlanContext context) => action switch
     {
-        ClusterAction.GrowVolume grow => RefusedResize?.Bytes == grow.Bytes,
-        ClusterAction.RestartPod => Refused == action || RefusedRollout?.Restart == action,
-        ClusterAction.CreatePod or ClusterAction.CreateVolume or ClusterAction.InspectVolume => Refused == action,
-        ClusterAction.TakeSnapshot or ClusterAction.TakeLastSnapshot => Refused == action,
-        _ => false,
+        ClusterAction.GrowVolume grow when RefusedResize?.Bytes == grow.Bytes => true,
+        ClusterAction.RestartPod when RefusedRollout?.Restart == action => true,
+
+        // The intent of an action must be saved before the action runs. The refused attempt has saved it, unless the
+        // action now has another intent.
+        ClusterAction.DeletePod delete when delete.Failure is not null || delete.RollsTo is not null =>
+            context.RefusalOf(action)?.Action is ClusterAction.DeletePod refused &&
+            (refused.Failure, refused.RollsTo) == (delete.Failure, delete.RollsTo),
+        _ => context.RefusalOf(action) is not null,
     };
 
-    /// <summary>Forgets the API server's earlier refusals after an action has succeeded. A refused volume expansion or
-    /// rolling restart is forgotten only if the action was of the same kind, because other actions run while those two
-    /// wait for their retry.</summary>
+    /// <summary>Forgets the API server's earlier refusal of an action that has now succeeded.</summary>
     public void ForgetRefusal(ClusterAction succeeded)
     {
-        Refused = null;
+        Refusals.Forget(succeeded);
         if (succeeded is ClusterAction.GrowVolume)
             RefusedResize = null;
         if (succeeded is ClusterAction.RestartPod { RollsTo.Length: > 0 })

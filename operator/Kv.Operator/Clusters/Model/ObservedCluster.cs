@@ -45,6 +45,11 @@ public sealed record ObservedCluster
     /// <summary>Whether the storage class allows volume expansion.</summary>
     public bool CanVolumesGrow { get; init; }
 
+    /// <summary>The actions that the API server has refused lately. A refused volume expansion and a refused restart of
+    /// a rolling update are kept apart, in the next two properties, because the rules react to those refusals with
+    /// other remedies.</summary>
+    public IReadOnlyList<RefusedAction> Refusals { get; init; } = [];
+
     /// <summary>The error if a recent request to expand a volume was rejected; otherwise null.</summary>
     public string? ResizeRefusal { get; init; }
 

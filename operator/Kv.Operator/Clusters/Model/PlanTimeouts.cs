@@ -43,9 +43,9 @@ public sealed record PlanTimeouts
     /// with each attempt.</summary>
     public TimeSpan BetweenRollouts { get; init; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>The delay before a rollout asks the API server again for a pod that the API server has refused. The
-    /// delay spans several reconcile passes, so that the planning rules that come after the rollout get their
-    /// turn.</summary>
+    /// <summary>How long an action that the API server has refused gives way to other work, before the operator tries
+    /// that action again. The delay spans several reconcile passes, so that the later planning rules get their turn.
+    /// </summary>
     public TimeSpan BetweenRefusals { get; init; } = TimeSpan.FromSeconds(25);
 
     /// <summary>The delay before a member tries a failed pod template again, if the member cannot return to its old

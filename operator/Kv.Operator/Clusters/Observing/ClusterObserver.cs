@@ -145,6 +145,7 @@ internal sealed class ClusterObserver(
     private ObservedCluster AddMemory(ObservedCluster observed, DesiredCluster desired, ReconcileState state) =>
         observed with
         {
+            Refusals = state.Refusals.Recent(observed.Now),
             ResizeRefusal = state.ResizeRefusal(desired.VolumeBytes, clock),
             RefusedRollout = state.RefusedRollout,
             LeaderMoveFailures = state.LeaderMoveFailures,

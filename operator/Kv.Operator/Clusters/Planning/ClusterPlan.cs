@@ -23,6 +23,9 @@ namespace Kv.Operator.Clusters.Planning;
 /// another. And it waits for unhealthy members before it stops a healthy member, because that stop could cost the
 /// quorum.
 ///
+/// An action that the API server has refused does not win again at once. <see cref="GivingWay"/> says which of the
+/// later rules may run until its retry is due.
+///
 /// The rules are grouped into seven stages, which <see cref="Order"/> joins. The comment on each rule says what the
 /// rule does, and why the rule has its position.</summary>
 public static class ClusterPlan
@@ -123,7 +126,7 @@ public static class ClusterPlan
         // always safe, and it may bring the quorum back.
         new("recreate pod", ProgressReason.Repairing, ReattachRules.Reattach),
 
-        // Skips the snapshot before an upgrade if the quorum is lost and a member cannot pull its old image. The quorum
+        // Skips the snapshot before an upgrade if the quorum is lost and a member cannot run its old image. The quorum
         // may return only with the new image, and no snapshot can be taken without a quorum.
         new("upgrade without quorum", ProgressReason.Rolling, UpgradeRules.SkipForLostQuorum),
 
@@ -138,7 +141,7 @@ public static class ClusterPlan
 
         // Ends the plan while there is no quorum, because the membership cannot change without a quorum. The only work
         // that this rule does is to expand the volumes of failing members, because full volumes may be the cause.
-        new("wait for quorum", ProgressReason.QuorumLost, QuorumRules.WaitForQuorum),
+        new("wait for quorum", ProgressReason.QuorumLost, QuorumRules.WaitForQuorum) { IsBarrier = true },
     ];
 
     /// <summary>Stage 4 handles etcd's alarms, finishes a removal or a join that has begun, and repairs unhealthy
@@ -167,7 +170,7 @@ public static class ClusterPlan
         // writes fail until the alarm is disarmed.
         new("reclaim space", ProgressReason.MakingRoom, AlarmRules.ReclaimSpace),
 
-        // Takes the snapshot before an upgrade at once if a member cannot pull its old image. The usual rule for that
+        // Takes the snapshot before an upgrade at once if a member cannot run its old image. The usual rule for that
         // snapshot would never be reached, because "repair" would wait for the member that only the upgrade can help.
         new("hurry upgrade", ProgressReason.TakingSnapshot, UpgradeRules.HurryForMissingImage),
 
@@ -197,11 +200,11 @@ public static class ClusterPlan
 
         // Waits for, restarts or replaces an unhealthy member. This rule returns an action as long as any member in the
         // phase Ready is unhealthy, so those votes are restored before a planned change starts.
-        new("repair", ProgressReason.Repairing, RepairRules.Repair),
+        new("repair", ProgressReason.Repairing, RepairRules.Repair) { IsBarrier = true },
 
         // Reports that the replacement of a failed voter has nowhere to run. This rule follows "repair", because the
         // wait can take days, and the other members must be repaired meanwhile.
-        new("wait for a place", ProgressReason.Repairing, VacancyRules.Await),
+        new("wait for a place", ProgressReason.Repairing, VacancyRules.Await) { IsBarrier = true },
 
         // Reports a removal that cannot go on, for example because it would cost the quorum. This rule follows
         // "repair", because repairing another member may unblock the removal.
@@ -342,7 +345,12 @@ public static class ClusterPlan
     /// <summary>All rules, in the order in which they are evaluated. The first rule that returns an action
     /// wins.</summary>
     public static IReadOnlyList<PlanRule> Order { get; } =
-        [.. Guard, .. Form, .. RegainQuorum, .. FinishChanges, .. PlannedChanges, .. Report, .. Settle];
+    [
+        // The first two stages decide whether the members may run at all, and on which data. No later rule is safe
+        // while their work is undone.
+        .. Guard.Concat(Form).Select(rule => rule with { IsBarrier = true }),
+        .. RegainQuorum, .. FinishChanges, .. PlannedChanges, .. Report, .. Settle,
+    ];
 
     /// <summary>Whether the rule wins only when the members need no action and have no problem. If so, the caller may
     /// report a problem that it has found outside the plan, such as a refused Service, instead of the rule's
@@ -351,17 +359,8 @@ public static class ClusterPlan
 
     /// <summary>Evaluates the planning rules in their order, and returns the first action that a rule chooses, with
     /// that rule. If no rule has an action, the result only reports that the cluster is healthy.</summary>
-    public static (PlanRule Rule, ClusterAction Action) Explain(DesiredCluster desired, ObservedCluster observed)
-    {
-        var context = new PlanContext(desired, observed);
-        foreach (PlanRule rule in Order)
-        {
-            if (rule.Evaluate(context) is { } action)
-                return (rule, action);
-        }
-
-        return (Idle, Idle.Evaluate(context)!);
-    }
+    public static Decision Explain(DesiredCluster desired, ObservedCluster observed) =>
+        GivingWay.Decide(Order.Append(Idle), new PlanContext(desired, observed));
 
     /// <summary>Returns the status message of a healthy cluster, for which no rule has an action. The message also
     /// mentions new settings that wait for their rollout window, or else a volume that is larger than the spec asks

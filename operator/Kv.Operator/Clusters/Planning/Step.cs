@@ -12,6 +12,14 @@ public sealed record Step(DesiredCluster Desired, ProgressReason Reason, Cluster
     /// no such problem.</summary>
     public ClusterAction.Blocked? OtherProblem { get; init; }
 
+    /// <summary>The actions that the plan still wants although the API server has refused them, in the order of the
+    /// rules. The status lists each of them as a problem.</summary>
+    public IReadOnlyList<RefusedAction> Refusals { get; init; } = [];
+
+    /// <summary>The problem that a later rule reports while this step retries a refused action; null if there is none.
+    /// </summary>
+    public ClusterAction.Blocked? LaterProblem { get; init; }
+
     /// <summary>Whether the action comes from one of the plan's last rules, which are reached only if the members need
     /// nothing. If so, a problem from outside the plan, such as a refused Service, is reported instead of the
     /// action.</summary>

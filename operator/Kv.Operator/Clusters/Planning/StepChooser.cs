@@ -1,5 +1,4 @@
 using Kv.Operator.Clusters.Model;
-using Kv.Operator.Clusters.Planning.Rules;
 
 namespace Kv.Operator.Clusters.Planning;
 
@@ -21,8 +20,13 @@ internal static class StepChooser
 
     private static Step ChooseByRules(DesiredCluster desired, ObservedCluster observed)
     {
-        (PlanRule rule, ClusterAction action) = ClusterPlan.Explain(desired, observed);
-        return new Step(desired, rule.Reason, action) { IsLastResort = ClusterPlan.IsLastResort(rule) };
+        Decision decision = ClusterPlan.Explain(desired, observed);
+        return new Step(desired, decision.Rule.Reason, decision.Action)
+        {
+            IsLastResort = ClusterPlan.IsLastResort(decision.Rule),
+            Refusals = decision.Refusals,
+            LaterProblem = decision.LaterProblem,
+        };
     }
 
     /// <summary>Chooses the step for a cluster that has a problem with a Service or a certificate. Such a problem keeps

@@ -47,7 +47,8 @@ internal sealed class SpecCheck(IKubernetesClient client, OperatorDefaults defau
         KubernetesException? error = await DryRunAsync(layout, cancellationToken);
         if (error is null)
             return null;
-        if (error.IsInvalid && await IsCausedBySpecAsync(layout, known.LastOrDefault(), cancellationToken))
+        bool isInvalid = error.IsInvalid && !ApiRefusal.IsNotAllowed(error);
+        if (isInvalid && await IsCausedBySpecAsync(layout, known.LastOrDefault(), cancellationToken))
             return ApiRefusal.Describe(error);
 
         // An error that is no refusal, such as a server error, proves nothing. A spec that was refused before therefore
@@ -66,7 +67,7 @@ internal sealed class SpecCheck(IKubernetesClient client, OperatorDefaults defau
         if (layout.WithTemplate(latest?.Spec) is not { } before)
             return true;
         KubernetesException? error = await DryRunAsync(before, cancellationToken);
-        return error is not { IsInvalid: true };
+        return error is not { IsInvalid: true } || ApiRefusal.IsNotAllowed(error);
     }
 
     /// <summary>Creates a member's pod with the given settings in a dry run. Returns the API server's error, or null if

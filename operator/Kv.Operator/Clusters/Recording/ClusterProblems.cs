@@ -23,9 +23,11 @@ internal static class ClusterProblems
     /// first problem becomes the reason of the condition Degraded, and users' scripts wait for that reason.</summary>
     public static Assessment[] Of(PlanContext context, Step step)
     {
-        IEnumerable<Assessment> all = From(step.Action, step.OtherProblem)
+        IEnumerable<Assessment> all = From(step.Action)
+            .Concat(From([.. step.Refusals.Select(refusal => RefusalAdvice.Report(context, refusal))]))
+            .Concat(From(step.OtherProblem, step.LaterProblem))
             .Concat(OfMembers(context, step))
-            .Concat(OfLaterRules(context))
+            .Concat(OfLaterRules(context, step))
             .Concat(step.AdoptionDelay is { } delay ? [Assessment.Problem(Reasons.AdoptionDelayed, delay)] : []);
         return [.. all.Distinct()];
     }
@@ -91,7 +93,7 @@ internal static class ClusterProblems
 
     /// <summary>Returns the problems, such as a failed rollout or a full database, that the planner may not have
     /// reached because it stops at the first rule that chooses an action.</summary>
-    private static IEnumerable<Assessment> OfLaterRules(PlanContext context)
+    private static IEnumerable<Assessment> OfLaterRules(PlanContext context, Step step)
     {
         bool isMeantToServe = context is { HasFormed: true, Desired: { IsDeleting: false, Problem: null } } &&
             StatusReport.HibernationPhaseOf(context) is null;
@@ -109,7 +111,7 @@ internal static class ClusterProblems
             TemplateRules.ReportFailure(context),
             SourceRules.Report(context),
             PromotionRules.Report(context),
-            AlarmRules.IsMakingRoom(context) ? null : AlarmRules.ReportFull(context),
+            AlarmRules.IsMakingRoom(context, step.Reason, step.Action) ? null : AlarmRules.ReportFull(context),
             VersionRules.Refuse(context),
             UpgradeRules.TakeSnapshot(context),
             VolumeRules.AwaitGrowth(context));

@@ -103,6 +103,15 @@ public sealed class MemberContext(
         _ => TimeSpan.Zero,
     };
 
+    /// <summary>The API server's refusal of the new pod that the member needs because it has none or is unhealthy; null
+    /// if the member needs no new pod, or if none was refused.</summary>
+    public RefusedAction? PodRefusal => context.Observed.Refusals.LastOrDefault(refusal => refusal.Action switch
+    {
+        ClusterAction.CreatePod create => create.Member == Name && pod is null,
+        ClusterAction.RestartPod restart => restart.Uid == pod?.Uid && restart.Member == Name && !IsHealthy,
+        _ => false,
+    });
+
     private bool IsFormingSeed => record is { IsSeed: true, Phase: MemberPhase.Joining };
 
     /// <summary>The pod's problem as reported by Kubernetes, formatted as a message suffix.</summary>

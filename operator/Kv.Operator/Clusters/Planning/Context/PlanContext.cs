@@ -114,6 +114,8 @@ public sealed class PlanContext
         Observed.Answers.Where(answer => !answer.IsLearner && answer.LeaderId != 0 && !IsStuckAndReplaced(answer))
             .Select(answer => answer.MembersSeen).Distinct(StringComparer.Ordinal).Count() <= 1;
 
+    private IReadOnlyList<RefusedAction> PassedOver { get; init; } = [];
+
     public ObservedMemberStatus? AnswerOf(MemberEntry entry) =>
         Observed.Answers.FirstOrDefault(answer => answer.Member == entry.Member);
 
@@ -185,6 +187,22 @@ public sealed class PlanContext
             serial++;
         return serial;
     }
+
+    /// <summary>Returns the API server's recent refusal of this action; null if there is none.</summary>
+    public RefusedAction? RefusalOf(ClusterAction action) =>
+        Observed.Refusals.FirstOrDefault(refusal => refusal.IsRepeatedBy(action));
+
+    /// <summary>Returns a context in which the rules prefer any other action to the refused one.</summary>
+    public PlanContext PassingOver(RefusedAction refusal) =>
+        new(Desired, Observed) { PassedOver = [.. PassedOver, refusal] };
+
+    public bool IsPassedOver(ClusterAction action) => PassedOver.Any(refusal => refusal.IsRepeatedBy(action));
+
+    /// <summary>Returns the first of several independent actions that is not passed over; null if there is none. A rule
+    /// that serves several members chooses with this method, so that a refusal for one member does not hold up the
+    /// others.</summary>
+    public ClusterAction? FirstOf(IEnumerable<ClusterAction?> actions) =>
+        actions.FirstOrDefault(action => action is not null && !IsPassedOver(action));
 
     public ClusterAction.Wait Wait(string why) => new(why, Recheck);
 

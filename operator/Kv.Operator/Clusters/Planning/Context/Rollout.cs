@@ -117,7 +117,8 @@ public sealed class Rollout(PlanContext context)
         context.Ready.Any(member => member.IsOutdated)
             ? new ClusterAction.Blocked(
                 BlockReason.NotAllowed,
-                $"The rollout waits, because a trial of the new pod of {refused.Restart.Member} fails. {refused.Error}")
+                $"The rollout waits, because a trial of the new pod of {refused.Restart.Member} fails. " +
+                WithCure(refused.Error))
             : null;
 
     /// <summary>Returns the earlier template (set of pod settings) from which the next pod of the named member is
@@ -162,4 +163,8 @@ public sealed class Rollout(PlanContext context)
         // check, so its failure counts as a failure that the check cannot detect.
         ShowsInCheck = member.Pod?.Problem == PodProblem.ImageMissing && context.Observed.Record.FailedRollout is null,
     };
+
+    /// <summary>Returns the API server's refusal of a pod, followed by the cure if a policy is the cause.</summary>
+    private static string WithCure(string error) =>
+        RefusedAction.QuotesPolicy(error) ? $"{error.TrimEnd('.')}. {RefusedAction.CureForPod}" : error;
 }

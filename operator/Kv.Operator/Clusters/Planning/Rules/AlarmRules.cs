@@ -95,14 +95,22 @@ public static class AlarmRules
             : null;
     }
 
-    /// <summary>Whether the operator may yet clear a NOSPACE alarm without a person's help. That is so if all databases
-    /// have free space again, if a compaction or defragmentation is due, or if the result is still open because there
-    /// is no quorum. The result is false if there is no such alarm, or if the cluster is paused.</summary>
-    public static bool IsMakingRoom(PlanContext context)
+    /// <summary>Whether the operator is at work to clear a NOSPACE alarm, so that no person is needed. That is so if a
+    /// compaction, a defragmentation or the disarming is due, or if a rolling update is giving the members a quota that
+    /// is large enough. The result is also true while a brief loss of the quorum leaves the question open. It is false
+    /// if there is no such alarm, or if the plan is paused or blocked.</summary>
+    /// <param name="reason">The reason of the rule that has won this pass.</param>
+    /// <param name="action">The action of that rule.</param>
+    public static bool IsMakingRoom(PlanContext context, ProgressReason reason, ClusterAction action)
     {
-        if (!context.HasAlarm(AlarmKind.NoSpace) || context.Desired.IsPaused)
+        if (!context.HasAlarm(AlarmKind.NoSpace) || context.Desired.IsPaused || action is ClusterAction.Blocked)
             return false;
-        return !context.Quorum.Holds || HaveAllRoom(context) || ReclaimSpace(context) is not null;
+        if (!context.Quorum.Holds)
+            return !context.HasLostQuorum;
+
+        // A wait for anything but the rolling update, such as for a member that cannot join, holds that update up.
+        bool isUpdateUnderWay = reason == ProgressReason.Rolling || !action.IsPassive;
+        return ReclaimSpace(context) is not null || (HaveAllRoom(context) && isUpdateUnderWay);
     }
 
     /// <summary>Blocks the plan with advice for the user if writes fail because of a NOSPACE alarm that the operator
@@ -173,6 +181,12 @@ public static class AlarmRules
             return "The operator makes no room while spec.paused is true.";
         if (context.Voters.FirstOrDefault(member => member.Answer is null) is { } silent)
             return $"The alarm stays until {silent.Name} answers again, or is replaced.";
+        if (!context.Quorum.Holds)
+            return "The operator can make room only when the cluster has a quorum.";
+        if (ReclaimSpace(context) is not null)
+            return "The operator makes room as soon as the other problems allow it.";
+        if (HaveAllRoom(context))
+            return "The new quota is large enough, but the alarm stays until all members have their new settings.";
         if (HasNewHistory(context))
         {
             return "Keys have changed since the last compaction, so the operator compacts again within " +

@@ -19,7 +19,9 @@ public static class HibernationRules
     {
         { Desired.IsHibernated: false } or { Observed.Record.Hibernation.Step: Asleep } => null,
         { Observed.Record.Hibernation.Step: Stopping } => Stop(context),
-        _ => Prepare(context) is { IsPassive: false } action ? action : null,
+
+        // A snapshot that the API server has refused is left to the late rule that reports the wait, which retries it.
+        _ => Prepare(context) is { IsPassive: false } action && context.RefusalOf(action) is null ? action : null,
     };
 
     /// <summary>Reports what a requested hibernation (a deliberate stop of all members) is waiting for or blocked by,

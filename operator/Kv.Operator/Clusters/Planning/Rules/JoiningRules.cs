@@ -59,15 +59,10 @@ public static class JoiningRules
     /// pod lacks the label.</summary>
     public static ClusterAction? OpenToClients(PlanContext context)
     {
-        foreach (MemberContext member in context.Members)
-        {
-            bool lacksServiceLabel = member is { Record.Phase: MemberPhase.Ready, IsHealthy: true } &&
-                member.Pod is { IsTerminating: false, IsOpenToClients: false };
-            if (lacksServiceLabel)
-                return new ClusterAction.OpenToClients(member.Name, member.Pod!.Uid, "It is a healthy voter.");
-        }
-
-        return null;
+        IEnumerable<MemberContext> unlabelled = context.Ready.Where(member =>
+            member is { IsHealthy: true, Pod: { IsTerminating: false, IsOpenToClients: false } });
+        return context.FirstOf(unlabelled.Select(member =>
+            new ClusterAction.OpenToClients(member.Name, member.Pod!.Uid, "It is a healthy voter.")));
     }
 
     /// <summary>Waits for a member whose pod is not ready, or returns null if all pods are ready. Such a member can

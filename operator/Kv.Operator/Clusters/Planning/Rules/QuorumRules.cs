@@ -47,7 +47,9 @@ public static class QuorumRules
 
         // Full volumes may be the reason why the members fail, so their expansion is not held back. An expansion
         // changes no membership and needs no quorum.
-        if (VolumeRules.GrowFirst(context) is { } growing)
+        ClusterAction? growing = VolumeRules.GrowFirst(context);
+        bool isRefused = growing is ClusterAction.GrowVolume && context.Observed.ResizeRefusal is not null;
+        if (growing is not null && !isRefused)
             return growing;
 
         string missing = string.Join(
@@ -57,16 +59,23 @@ public static class QuorumRules
         return context.HasLostQuorum
             ? new ClusterAction.Blocked(
                 BlockReason.QuorumLost,
-                $"The cluster has lost quorum{text}. Bring the members back or, if they are permanently lost, " +
-                "recover the cluster with a KvRestore.")
+                $"The cluster has lost quorum{text}. {DescribeCure(context)}")
             : context.Wait($"a quorum of voters{text}");
     }
+
+    /// <summary>Returns the sentence that says how the cluster regains its quorum. A recovery may lose writes, so it is
+    /// not advised while the API server refuses the pod of a member that has its data.</summary>
+    private static string DescribeCure(PlanContext context) =>
+        context.Members.Any(member => member is { Pod: null, HasData: true, PodRefusal: not null })
+            ? "First end the API server's refusal of the pods, whose members still have their data."
+            : "Bring the members back or, if they are permanently lost, recover the cluster with a KvRestore.";
 
     /// <summary>Returns the reason why a member is unavailable, in parentheses, to follow the member's name in a status
     /// message. Returns an empty string if no reason is known.</summary>
     private static string CauseSuffixOf(MemberContext member) => member switch
     {
         { HasVolume: false } => " (its volume is lost)",
+        { Pod: null, PodRefusal: not null } => " (the API server refuses its pod)",
         { Pod: null } => " (it has no pod)",
         { Pod.ProblemText.Length: > 0 } => $" ({member.Pod.ProblemText})",
         { Answer: null } => " (it does not respond)",

@@ -10,7 +10,7 @@ public static class ReattachRules
     /// <summary>Deletes a member's pod that cannot recover by itself, because it needs other settings or is in a
     /// terminal phase. Returns null if there is no such pod.</summary>
     public static ClusterAction? DeleteFailedPod(PlanContext context) =>
-        context.Members.Select(member => DeleteFailedPod(context, member)).FirstOrDefault(action => action is not null);
+        context.FirstOf(context.Members.Select(member => DeleteFailedPod(context, member)));
 
     /// <summary>Deletes the given member's pod so that a later pass creates it again, if the pod fails and should get
     /// other settings, or if it is in a terminal phase. A finished pod that has only inspected the volume stays,
@@ -31,19 +31,13 @@ public static class ReattachRules
     /// from that data. Returns null if no member needs such a pod.</summary>
     public static ClusterAction? Reattach(PlanContext context)
     {
-        foreach (MemberContext member in context.Members)
-        {
-            // A member gets a pod if it is in etcd's member list. It also gets a pod if that list is unavailable,
-            // because its vote may then be needed to restore the quorum.
-            bool isWanted = context.Observed.Members is null || member.Entry is not null;
-            if (isWanted && member.Pod is null && member.HasData)
-            {
-                return new ClusterAction.CreatePod(
-                    member.Name, PodStart.Resume, "", "The member has its data but no pod.");
-            }
-        }
-
-        return null;
+        // A member gets a pod if it is in etcd's member list. It also gets a pod if that list is unavailable, because
+        // its vote may then be needed to restore the quorum.
+        IEnumerable<MemberContext> withoutPod = context.Members
+            .Where(member => context.Observed.Members is null || member.Entry is not null)
+            .Where(member => member is { Pod: null, HasData: true });
+        return context.FirstOf(withoutPod.Select(member =>
+            new ClusterAction.CreatePod(member.Name, PodStart.Resume, "", "The member has its data but no pod.")));
     }
 
     /// <summary>Waits until a member's terminating pod has been recreated, or returns null if no pod is terminating.

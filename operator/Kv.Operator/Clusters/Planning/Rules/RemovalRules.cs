@@ -18,11 +18,8 @@ public static class RemovalRules
 
     /// <summary>Returns the next step in removing any member that is leaving in a scale-down or is being replaced.
     /// Returns null if there is no such member, or if all such members must wait.</summary>
-    public static ClusterAction? Continue(PlanContext context)
-    {
-        return Departing(context).Select(member => Continue(context, member))
-            .FirstOrDefault(action => action is not null);
-    }
+    public static ClusterAction? Continue(PlanContext context) =>
+        context.FirstOf(Departing(context).Select(member => Continue(context, member)));
 
     /// <summary>Reports a member that should be removed from the member list but cannot be yet, or returns null if
     /// there is none. This rule runs after the repair rule, because repairing another member may unblock the

@@ -18,7 +18,7 @@ public static class RepairRules
 
         // Among the unhealthy members, an action that changes something is preferred to a reported problem, and a
         // reported problem is preferred to a wait.
-        return actions.FirstOrDefault(action => action is { IsPassive: false })
+        return context.FirstOf(actions.Where(action => !action.IsPassive))
             ?? actions.FirstOrDefault(action => action is ClusterAction.Blocked)
             ?? actions.FirstOrDefault();
     }

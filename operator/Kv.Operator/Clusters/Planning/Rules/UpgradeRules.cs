@@ -18,7 +18,7 @@ public static class UpgradeRules
                 "spec.snapshots is set.")
             : null;
 
-    /// <summary>Skips the snapshot before an upgrade if the quorum is lost and a member cannot pull its old image. That
+    /// <summary>Skips the snapshot before an upgrade if the quorum is lost and a member cannot run its old image. That
     /// member needs the new image, and no snapshot can be taken without a quorum. Returns null in any other
     /// case.</summary>
     public static ClusterAction? SkipForLostQuorum(PlanContext context)
@@ -29,9 +29,9 @@ public static class UpgradeRules
         return AwaitingSnapshot(context) is { } upgrade ? Skip(upgrade, stranded) : null;
     }
 
-    /// <summary>Takes the snapshot before an upgrade at once, even outside the rollout window, if a member cannot pull
+    /// <summary>Takes the snapshot before an upgrade at once, even outside the rollout window, if a member cannot run
     /// its old image and so needs the new image. The snapshot is skipped only if its Job cannot pull the old image
-    /// either. Returns null if no member lacks its image, if no upgrade waits for a snapshot, or if there is only
+    /// either. Returns null if no member needs the image, if no upgrade waits for a snapshot, or if there is only
     /// waiting to do.</summary>
     public static ClusterAction? HurryForMissingImage(PlanContext context)
     {
@@ -137,19 +137,26 @@ public static class UpgradeRules
             $"The upgrade to {upgrade.To} starts once the snapshot is verified.");
     }
 
-    /// <summary>Returns a member that cannot pull its image and has been failing for at least the given time, or null
-    /// if there is none.</summary>
+    /// <summary>Returns a member that cannot run its old image, or null if there is none. Such a member has failed to
+    /// pull that image for at least the given time, or the API server accepts its pod only with the new image.
+    /// </summary>
     private static MemberContext? FindStranded(PlanContext context, TimeSpan atLeast) =>
-        context.Members.FirstOrDefault(member => member.Pod is { LacksImage: true } && member.FailingFor >= atLeast);
+        context.Members.FirstOrDefault(member =>
+            (member.Pod is { LacksImage: true } && member.FailingFor >= atLeast) || IsBanned(context, member));
+
+    /// <summary>Whether the API server refuses the member's pod, but would accept it with the version of the upgrade.
+    /// Any other refusal is no reason to hurry or skip the snapshot, because the upgrade would not end it.</summary>
+    private static bool IsBanned(PlanContext context, MemberContext member) =>
+        member.PodRefusal?.CuredByVersion is { } version && version == context.Desired.Upgrade?.To;
 
     private static ClusterAction.SkipSnapshot Skip(DesiredUpgrade upgrade, MemberContext stranded) => new(
         upgrade.From,
-        $"Upgrading to {upgrade.To} without a snapshot, because none can be taken, and {stranded.Name} cannot pull " +
-        "its old image.");
+        $"Upgrading to {upgrade.To} without a snapshot, because none can be taken, and {stranded.Name} " +
+        (stranded.Pod is { LacksImage: true } ? "cannot pull its old image." : "may not run its old image."));
 
     /// <summary>Blocks the plan with the message that an upgrade is on hold, because the snapshot that must precede it
-    /// has failed or cannot run. If a member cannot pull its old image, and so needs the upgrade, the message also says
-    /// how to go on without the snapshot.</summary>
+    /// has failed or cannot run. If a member needs the upgrade, or if a policy refuses the snapshot's pod, which runs
+    /// the old image, the message also says how to go on without the snapshot.</summary>
     /// <param name="asked">The request for the snapshot, as saved in the status.</param>
     /// <param name="found">The observed state of the KvSnapshot.</param>
     private static ClusterAction.Blocked Report(
@@ -158,6 +165,9 @@ public static class UpgradeRules
         string wayOut = FindStranded(context, TimeSpan.Zero) is { } stranded
             ? $" To give {stranded.Name} the new image without it, set spec.upgrade.snapshotBefore to false."
             : "";
+        if (wayOut.Length == 0 && RefusedAction.QuotesPolicy(found.Problem))
+            wayOut = " To upgrade without the snapshot, set spec.upgrade.snapshotBefore to false.";
+
         return new ClusterAction.Blocked(
             BlockReason.UpgradeSnapshotFailed,
             $"The upgrade to {upgrade.To} is on hold because the snapshot {asked.Name} has not succeeded. " +
