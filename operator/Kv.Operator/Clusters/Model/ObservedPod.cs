@@ -133,6 +133,10 @@ public sealed record ObservedPod(string Member, string Uid, string Version)
     /// known.</summary>
     public string ProblemText { get; init; } = "";
 
+    /// <summary>Whole sentences that say what happens next about the pod's problem, or what the user can do; empty if
+    /// there is nothing to add to <see cref="ProblemText"/>.</summary>
+    public string ProblemAdvice { get; init; } = "";
+
     /// <summary>The kinds of connections that the pod's client port accepts; null if the pod runs no member. The two
     /// modes that accept both TLS and plain text cannot be distinguished from the pod.</summary>
     public TlsMode? ClientPort { get; init; }

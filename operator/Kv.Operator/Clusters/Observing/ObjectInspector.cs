@@ -32,6 +32,7 @@ internal sealed class ObjectInspector(IKubernetesClient client, NodeZones zones,
             observed = await UnboundVolumes.ExplainAsync(observed, claim, client, token);
             observed = await starts.ExplainAsync(observed, pod, client, clock.GetUtcNow(), token);
             observed = DroppedObjects.Explain(observed, pod, layout, desired);
+            observed = SpreadProblems.Explain(observed, pod, desired);
 
             // A member is stranded if its volume was on the disk of a node that no longer exists.
             (observed, bool isStranded) = await AddNodeStateAsync(observed, pod, claim, token);

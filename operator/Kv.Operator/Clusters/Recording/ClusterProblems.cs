@@ -63,8 +63,7 @@ internal static class ClusterProblems
         {
             if (member.Pod is { Problem: not PodProblem.None } pod)
             {
-                yield return Assessment.Problem(
-                    $"Pod{pod.Problem}", $"Pod {pod.Member} is not running: {pod.ProblemText}");
+                yield return Assessment.Problem($"Pod{pod.Problem}", DescribeProblem(pod));
             }
         }
 
@@ -85,6 +84,12 @@ internal static class ClusterProblems
             yield return Assessment.Problem(
                 Reasons.MemberReplacing, "A member has failed. Its replacement does not vote yet.");
         }
+    }
+
+    private static string DescribeProblem(ObservedPod pod)
+    {
+        string problem = $"Pod {pod.Member} is not running: {pod.ProblemText}";
+        return pod.ProblemAdvice.Length == 0 ? problem : $"{problem.TrimEnd('.', ' ')}. {pod.ProblemAdvice}";
     }
 
     /// <summary>Whether a member is unhealthy although its pod shows no problem that would explain why.</summary>

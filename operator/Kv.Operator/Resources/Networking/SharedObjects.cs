@@ -52,13 +52,16 @@ public static class SharedObjects
         };
     }
 
-    /// <summary>Builds the PodDisruptionBudget. The budget keeps a quorum available, computed from the current or the
-    /// desired number of voters, whichever is larger, so that the budget does not loosen during scaling.</summary>
+    /// <summary>Builds the PodDisruptionBudget. The budget keeps a quorum of the present voters available. A member
+    /// that has not joined does not count, because it may wait for a node for a long time, and would block every drain
+    /// meanwhile.</summary>
     /// <param name="isPinned">Whether the cluster's only member must stay on its node, because evicting it could lose
     /// its data.</param>
     public static V1PodDisruptionBudget Budget(ClusterLayout layout, int voters, bool isPinned = false)
     {
-        int size = Math.Max(voters, layout.Spec.Replicas);
+        // Fewer than three voters cannot spare a member, and a status that was lost or shows no quorum counts too few.
+        // In both cases the budget follows spec.replicas, if that is larger.
+        int size = voters >= 3 ? voters : Math.Max(voters, layout.Spec.Replicas);
         bool mayEvictOnlyMember = size == 1 && !isPinned &&
             (layout.Spec.Disruption ?? new DisruptionSpec()).AllowSingleMemberEviction;
         Dictionary<string, string> selector = layout.Selector();
