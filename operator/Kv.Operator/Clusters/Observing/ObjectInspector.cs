@@ -32,7 +32,11 @@ internal sealed class ObjectInspector(IKubernetesClient client, NodeZones zones,
             observed = await UnboundVolumes.ExplainAsync(observed, claim, client, token);
             observed = await starts.ExplainAsync(observed, pod, client, clock.GetUtcNow(), token);
             observed = DroppedObjects.Explain(observed, pod, layout, desired);
+
+            // A pod that finds no node may be kept away by the spread of the members, or be tied to its volume's node.
             observed = SpreadProblems.Explain(observed, pod, desired);
+            observed = await new StrandedVolumes(client, clock)
+                .ExplainAsync(observed, claim, desired.Times.NodeTimeout, token);
 
             // A member is stranded if its volume was on the disk of a node that no longer exists.
             (observed, bool isStranded) = await AddNodeStateAsync(observed, pod, claim, token);

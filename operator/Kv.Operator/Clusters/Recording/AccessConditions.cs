@@ -119,6 +119,10 @@ public static class AccessConditions
     /// container's state and its progress in starting. Only such failures are reported.</summary>
     private static bool IsExpectedToRespond(string member, ConnectionFailure failure, Observation observation)
     {
+        // A pod on a node that is down still shows a running container, but the network is not the cause then.
+        if (observation.Observed.Pods.Any(each => each.Member == member && each.NodeDownSince is not null))
+            return false;
+
         V1Pod? pod = observation.Pods.FirstOrDefault(each => each.Name() == member && each.DeletionTimestamp() is null);
         V1ContainerStatus? node =
             pod?.Status.ContainerStatuses?.FirstOrDefault(each => each.Name == MemberPod.Container);

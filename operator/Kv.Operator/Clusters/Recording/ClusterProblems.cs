@@ -55,22 +55,26 @@ internal static class ClusterProblems
         .Where(blocked => blocked.BlockReason != BlockReason.InvalidSpec)
         .Select(blocked => Assessment.Problem(blocked.BlockReason.ToString(), blocked.Why));
 
-    /// <summary>Lists the members' problems for the status: pods that do not run, members that are unhealthy without
-    /// such a cause, and a failed member whose replacement does not vote yet.</summary>
+    /// <summary>Lists the members' problems for the status: members whose node is down, pods that do not run, members
+    /// that are unhealthy without such a cause, and a failed member whose replacement does not vote yet.</summary>
     private static IEnumerable<Assessment> OfMembers(PlanContext context, Step step)
     {
-        foreach (MemberContext member in context.Members)
+        // A node that is down comes first, because it explains whatever else is wrong with its member. The state of a
+        // pod on that node is left out, because the kubelet no longer updates it.
+        bool isMeantToRun = StatusReport.HibernationPhaseOf(context) is null;
+        foreach (MemberContext member in context.Members.Where(member => isMeantToRun && IsOnDeadNode(member)))
+            yield return Assessment.Problem(Reasons.MemberDown, DescribeDeadNode(context, member));
+
+        foreach (MemberContext member in context.Members.Where(member => !IsOnDeadNode(member)))
         {
             if (member.Pod is { Problem: not PodProblem.None } pod)
-            {
                 yield return Assessment.Problem($"Pod{pod.Problem}", DescribeProblem(pod));
-            }
         }
 
         // A member that does not answer is reported as down only if it should run and the operator can ask it.
         // Hibernation, a denied login and missing certificates all explain a missing answer.
         bool lacksCertificates = context.Observed is { AreCertificatesReady: false, Members: null };
-        if (StatusReport.HibernationPhaseOf(context) is null && !step.IsLockedOut && !lacksCertificates)
+        if (isMeantToRun && !step.IsLockedOut && !lacksCertificates)
         {
             foreach (MemberContext member in context.Ready.Where(IsSilent))
             {
@@ -86,15 +90,34 @@ internal static class ClusterProblems
         }
     }
 
+    private static bool IsOnDeadNode(MemberContext member) =>
+        member is { IsHealthy: false, Pod: { Node.Length: > 0, NodeDownSince: not null } };
+
+    /// <summary>Says that a member's node is down, and whether and when the operator replaces the member.</summary>
+    private static string DescribeDeadNode(PlanContext context, MemberContext member)
+    {
+        string cause = $"The node {member.Pod!.Node} is down, so {member.Name} does not serve.";
+        if (!context.Quorum.Holds)
+            return $"{cause} Bring the node back, because no member can be replaced without a quorum.";
+        if (member.Record.Phase != MemberPhase.Ready || context.Desired.IsPaused)
+            return cause;
+
+        // The timeout counts from when both the node and the member were down.
+        DateTimeOffset? downSince = new[] { member.Pod.NodeDownSince, member.Record.SilentSince }.Max();
+        return $"{cause} Unless the node returns, the member is replaced after " +
+            $"{downSince + context.Desired.Times.NodeTimeout:u} (spec.repair.nodeTimeoutSeconds), if another node " +
+            "has room.";
+    }
+
     private static string DescribeProblem(ObservedPod pod)
     {
         string problem = $"Pod {pod.Member} is not running: {pod.ProblemText}";
         return pod.ProblemAdvice.Length == 0 ? problem : $"{problem.TrimEnd('.', ' ')}. {pod.ProblemAdvice}";
     }
 
-    /// <summary>Whether a member is unhealthy although its pod shows no problem that would explain why.</summary>
+    /// <summary>Whether a member is unhealthy although neither its pod nor its node explains why.</summary>
     private static bool IsSilent(MemberContext member) =>
-        !member.IsHealthy && member.Pod is not { Problem: not PodProblem.None };
+        !member.IsHealthy && member.Pod is not { Problem: not PodProblem.None } && !IsOnDeadNode(member);
 
     /// <summary>Returns the problems, such as a failed rollout or a full database, that the planner may not have
     /// reached because it stops at the first rule that chooses an action.</summary>

@@ -45,21 +45,14 @@ internal sealed class StrandedVolumes(IKubernetesClient client, TimeProvider clo
     public async Task<(bool? IsStranded, DateTimeOffset? DownSince)> FindAsync(
         V1PersistentVolumeClaim claim, CancellationToken cancellationToken)
     {
-        if (claim.Spec.VolumeName is not { Length: > 0 } name)
+        if (claim.Spec.VolumeName is not { Length: > 0 })
             return (false, null);
         try
         {
-            V1PersistentVolume? volume =
-                await client.GetAsync<V1PersistentVolume>(name, cancellationToken: cancellationToken);
-            V1NodeSelectorRequirement[] hosts = HostsOf(volume, claim.GetAnnotation(SelectedNode));
-            var nodes = new List<V1Node>();
-            foreach (V1NodeSelectorRequirement host in hosts)
-            {
-                foreach (string value in host.Values ?? [])
-                    nodes.AddRange(await NodesAsync(host.Key, value, cancellationToken));
-            }
+            if (await FindHomesAsync(claim, cancellationToken) is not { } nodes)
+                return (false, null);
 
-            bool isStranded = hosts.Length > 0 && nodes.Count == 0;
+            bool isStranded = nodes.Count == 0;
             DateTimeOffset?[] downSince = [.. nodes.Select(NodeHealth.DownSince)];
             bool areAllDown = downSince.All(each => each is not null);
             return (isStranded, areAllDown ? downSince.Max() : null);
@@ -70,9 +63,72 @@ internal sealed class StrandedVolumes(IKubernetesClient client, TimeProvider clo
         }
     }
 
+    /// <summary>Explains a pod that cannot be scheduled because the node with its local volume is deleted, down or
+    /// drained, and says whether and when the member is replaced. Any other pod is returned unchanged.</summary>
+    /// <param name="nodeTimeout">How long a node may be down before its member is replaced.</param>
+    public async Task<ObservedPod> ExplainAsync(
+        ObservedPod observed, V1PersistentVolumeClaim? claim, TimeSpan nodeTimeout, CancellationToken cancellationToken)
+    {
+        if (observed.Problem != PodProblem.Unschedulable || claim?.Spec.VolumeName is not { Length: > 0 })
+            return observed;
+
+        IReadOnlyList<V1Node>? nodes;
+        try
+        {
+            nodes = await FindHomesAsync(claim, cancellationToken);
+        }
+        catch (KubernetesException exception) when (exception.IsForbidden)
+        {
+            return observed;
+        }
+
+        string afterWait = $"once its pod has waited for {(int)WaitTimeout.TotalMinutes} minutes";
+        return nodes switch
+        {
+            [] => Explain("a node that no longer exists", $"The member is replaced {afterWait}."),
+            [var node] when NodeHealth.DownSince(node) is not null => Explain(
+                $"the node {node.Name()}, which is down",
+                $"The member is replaced once the node has been down for {(long)nodeTimeout.TotalSeconds} seconds " +
+                "(spec.repair.nodeTimeoutSeconds), if another node has room."),
+            [{ Spec.Unschedulable: true } node] => Explain(
+                $"the node {node.Name()}, which is cordoned",
+                "The member is not replaced while that node is up, and starts again when you uncordon the node. If " +
+                $"you delete the node, the member is replaced {afterWait}. To replace the member now, delete the " +
+                $"PersistentVolumeClaim {claim.Name()}, but only while the other members have a quorum."),
+            _ => observed,
+        };
+
+        ObservedPod Explain(string place, string advice) => observed with
+        {
+            ProblemText = $"it cannot be scheduled, because its volume is on {place}",
+            ProblemAdvice = advice,
+        };
+    }
+
     /// <summary>Whether the volume's data is on a node's own disk.</summary>
     public static bool IsLocal(V1PersistentVolume? volume, V1PersistentVolumeClaim claim) =>
         volume?.Spec.HostPath is not null || HostsOf(volume, claim.GetAnnotation(SelectedNode)).Length > 0;
+
+    /// <summary>Returns the existing nodes that can reach the local volume of a bound claim; null if the volume is not
+    /// tied to specific nodes.</summary>
+    private async Task<IReadOnlyList<V1Node>?> FindHomesAsync(
+        V1PersistentVolumeClaim claim, CancellationToken cancellationToken)
+    {
+        V1PersistentVolume? volume =
+            await client.GetAsync<V1PersistentVolume>(claim.Spec.VolumeName, cancellationToken: cancellationToken);
+        V1NodeSelectorRequirement[] hosts = HostsOf(volume, claim.GetAnnotation(SelectedNode));
+        if (hosts.Length == 0)
+            return null;
+
+        var nodes = new List<V1Node>();
+        foreach (V1NodeSelectorRequirement host in hosts)
+        {
+            foreach (string value in host.Values ?? [])
+                nodes.AddRange(await NodesAsync(host.Key, value, cancellationToken));
+        }
+
+        return nodes;
+    }
 
     /// <summary>Returns the node affinity requirements that tie a volume to specific nodes, one for each term of the
     /// affinity. The result is empty if other nodes can reach the volume too.</summary>

@@ -77,6 +77,7 @@ public static class QuorumRules
         { HasVolume: false } => " (its volume is lost)",
         { Pod: null, PodRefusal: not null } => " (the API server refuses its pod)",
         { Pod: null } => " (it has no pod)",
+        { Pod: { Node.Length: > 0, NodeDownSince: not null } } => $" (its node {member.Pod.Node} is down)",
         { Pod.ProblemText.Length: > 0 } => $" ({member.Pod.ProblemText})",
         { Answer: null } => " (it does not respond)",
         { Answer.LeaderId: 0 } => " (it has no leader)",
