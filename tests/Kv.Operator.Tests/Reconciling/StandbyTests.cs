@@ -169,20 +169,20 @@ public sealed class StandbyTests
 
     [Theory]
     [InlineData("before 10.4.0")]
-    [InlineData("does not answer")]
-    public async Task A_seal_is_refused_while_a_member_cannot_be_sealed(string cause)
+    [InlineData("no quorum")]
+    public async Task A_seal_is_refused_while_a_member_cannot_be_sealed_or_most_are_down(string cause)
     {
         using SitePair pair = await SitePair.StartAsync(replicas: 3);
         await pair.AskAsync(PromotionMode.Switchover);
-        if (cause == "does not answer")
-            pair.Source.Members.Silent.Add("demo-2");
+        if (cause == "no quorum")
+            pair.Source.Members.Silent.UnionWith(["demo-1", "demo-2"]);
         else
             pair.Source.Api.Change<V1Pod>("demo-2", pod => pod.Spec.Containers[0].Image = "kv-node:10.3.0");
 
         pair.Seal();
         await pair.StepAsync(3);
 
-        Assert.Matches($"demo-2 cannot be sealed.*{cause}", pair.Source.Cluster!.Status.Seal!.Message);
+        Assert.Contains(cause, pair.Source.Cluster!.Status.Seal!.Message, Ordinal);
         Assert.False(pair.IsSealed);
     }
 

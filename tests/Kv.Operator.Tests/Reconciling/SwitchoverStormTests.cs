@@ -1,13 +1,14 @@
 using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
+using Kv.Operator.Clusters.Model;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>Switches back and forth while a client writes. Calls fail or arrive late, both operators die or have a
 /// rival, the bucket stalls, statuses are lost, old manifests return, and a person calls off at any moment. In some
-/// worlds, one site has the image of 10.4.0.</summary>
+/// worlds, one site has the image of 10.4.0, or a minority of the source's members is down.</summary>
 [Quick]
 public sealed class SwitchoverStormTests
 {
@@ -41,12 +42,72 @@ public sealed class SwitchoverStormTests
         Assert.True(kept.Length == pair.Source.Cluster!.Spec.Replicas, $"{string.Join(", ", kept)}\n{pair.Story}");
     }
 
+    [Theory]
+    [Seeds(40, Few = 4)]
+    public async Task No_write_is_lost_while_a_minority_of_the_source_is_down(int seed)
+    {
+        var random = new Random(seed);
+        int replicas = random.Next(4) == 0 ? 5 : 3;
+        using SitePair pair = await SitePair.StartAsync(replicas, isCacheBehind: true);
+        Harness source = pair.Source;
+        string[] members = [.. source.Members.Members.Select(SimulatedMembers.HostOf)];
+        random.Shuffle(members);
+        var storm = new Storm(pair, random);
+        storm.TakeDown(members[..(replicas / 2)]);
+
+        for (int attempt = 0; !await storm.TrySwitchAsync(isCalm: attempt >= 3); attempt++)
+            Assert.True(attempt < 5, pair.Story);
+
+        // The members return while the other site begins to serve, or stay down until the source is a standby.
+        if (random.Next(2) == 0)
+            storm.BringBack();
+        await storm.FinishAsync();
+        Assert.Equal(source.Members.Revision, pair.Standby.Site!.PromotedAt);
+
+        // A standby that loses its status during the promotion may leave no notice. The source then only stays sealed.
+        await pair.StepAsync(10);
+        if (source.Archive!.ReplacedBy is not null)
+            await pair.UntilAsync(() => source.Cluster!.Status.Phase == "Hibernated");
+        Assert.Equal(source.Members.Revision, pair.Standby.Site!.PromotedAt);
+
+        await pair.TurnAroundAsync();
+        storm.BringBack();
+        await pair.StepAsync(10);
+        Assert.DoesNotContain(source.Api.All<V1Pod>(), pod => pod.GetLabel(Names.Member) is not null);
+    }
+
     private sealed class Storm(SitePair pair, Random random)
     {
         private const int WildSteps = 30;
 
         private readonly List<(Harness World, V1KvCluster Manifest)> _manifests = [];
         private readonly List<(Harness World, ulong Cluster, string[] Call)> _sent = [];
+        private readonly Harness _minoritySite = pair.Source;
+        private readonly List<string> _down = [];
+
+        /// <summary>Takes members of the source down, each with its node or because its pod finds no node.</summary>
+        public void TakeDown(string[] members)
+        {
+            _down.AddRange(members);
+            foreach (string member in members)
+            {
+                if (random.Next(2) == 0)
+                    _minoritySite.Kubelet.LoseNodeOf(member);
+                else
+                    _minoritySite.Kubelet.Problems[member] = PodProblem.Unschedulable;
+            }
+        }
+
+        public void BringBack()
+        {
+            foreach (string member in _down)
+            {
+                _minoritySite.Kubelet.Problems.Remove(member);
+                _minoritySite.Kubelet.Frozen.Remove(member);
+            }
+
+            _down.Clear();
+        }
 
         /// <returns>False if the switchover was refused or called off, and the source writes again.</returns>
         public async Task<bool> TrySwitchAsync(bool isCalm)
@@ -75,7 +136,8 @@ public sealed class SwitchoverStormTests
             await pair.UntilAsync(() =>
             {
                 LiftAll();
-                return !pair.IsSealed && pair.Source.IsInDesiredState();
+                bool isBack = _down is [] ? pair.Source.IsInDesiredState() : pair.Source.Members.HasQuorum();
+                return !pair.IsSealed && isBack;
             });
             return false;
         }

@@ -22,6 +22,9 @@ public sealed record PodTemplate(string Hash, string Settings)
     /// <summary>Whether this template has a higher memory limit than the desired settings.</summary>
     public bool HasMoreMemory { get; init; }
 
+    /// <summary>The image of kv-node in a pod with this template; null if it is not known.</summary>
+    public string? Image { get; init; }
+
     public long QuotaBytes { get; init; }
 
     /// <summary>Whether this template's image is too old to read the members' databases, because a newer version has

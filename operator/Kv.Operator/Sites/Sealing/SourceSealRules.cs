@@ -135,15 +135,21 @@ internal static class SourceSealRules
         // Others are the members that the operator does not manage.
         if (view.Others.Any())
             return "etcd members belong to the cluster, and cannot be sealed. Finish the adoption first.";
-        if (view.Members.FirstOrDefault(member => member.Answer?.Seal is null) is { } unsealable)
-        {
-            return $"{unsealable.Name} cannot be sealed, because it " + (unsealable.Answer is null
-                ? "does not answer. Let any rollout or repair end first."
-                : "is etcd, or a release before 10.4.0.");
-        }
-
+        if (view.Members.FirstOrDefault(member => member.Answer is { Seal: null }) is { } unsealable)
+            return $"{unsealable.Name} cannot be sealed, because it is etcd, or a release before 10.4.0.";
         if (!view.Quorum.Holds || view.Observed.Alarms.Count > 0)
             return "The cluster has an alarm, or no quorum.";
+
+        // A quorum is enough to commit the seal. A member that is down finds the seal in the log when it returns.
+        MemberContext? uncertain =
+            view.Members.FirstOrDefault(member => member.Answer is null && !SealSupport.IsCertainFor(view, member));
+        if (uncertain is not null)
+        {
+            return $"{uncertain.Name} cannot be sealed, because it does not answer, and may return with an image " +
+                "that is not known to be release 10.4.0 or later. Revert any change of the image that is under way. " +
+                "Otherwise bring the member back, or remove it by lowering spec.replicas.";
+        }
+
         var archive = StoredArchive.Read(cluster);
         if (archive.Health == ArchiveHealth.Ready)
             return null;

@@ -32,6 +32,7 @@ internal static class PodTemplates
             return [];
         var wanted = new PodTemplate(desired.Template, MemberSettings.TemplateOf(layout))
         {
+            Image = layout.MemberImage,
             QuotaBytes = desired.QuotaBytes,
         };
         List<PodTemplate> all =
@@ -98,6 +99,7 @@ internal static class PodTemplates
         return new PodTemplate(hash, settings)
         {
             BuildsAs = MemberPod.HashOf(earlier),
+            Image = earlier.MemberImage,
             QuotaBytes = earlier.QuotaBytes,
             Changes = MemberSettings.IsFromPod(settings) ? "" : ListForUser(changes, layout.Spec),
             HasOtherPlacement = changes.Any(AffectsPlacement),

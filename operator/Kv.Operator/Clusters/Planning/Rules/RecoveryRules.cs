@@ -161,6 +161,18 @@ public static class RecoveryRules
         return recovery.Member.Length > 0 ? RecoveryStep.Seeding : RecoveryStep.Clearing;
     }
 
+    /// <summary>Returns the number of members of the cluster that a recovery replaces. A standby has no members, but
+    /// may still have pods of the cluster that it was before. The members of that cluster are counted by the volumes
+    /// that were fenced when it became a standby.</summary>
+    private static int CountOldMembers(PlanContext context)
+    {
+        ClusterRecord record = context.Observed.Record;
+        if (context.HasFormed || record.SetAside == 0)
+            return context.Ready.Count();
+        return context.Observed.Volumes.Count(volume =>
+            volume is { IsOurs: true, FencedBy: > 0 } && volume.MarkedFor == record.SetAside);
+    }
+
     /// <summary>Takes the first step of a recovery (the replacement of the cluster's data): deletes the members' pods
     /// one by one, and advances the recovery once all have stopped. The leader and the member that supplies the data
     /// stop last. A restore onto another volume is aborted if that volume is gone, or if the members of a cluster that
@@ -177,7 +189,7 @@ public static class RecoveryRules
 
         // A restore onto a new volume need not wait for old pods on dead nodes if those pods are a minority. A minority
         // can neither serve clients nor join the restored cluster, which has another ID.
-        bool isMinority = 2 * pods.Length < context.Ready.Count();
+        bool isMinority = 2 * pods.Length < CountOldMembers(context);
         bool areAllOnDeadNodes = pods.All(pod => pod is { IsTerminating: true, NodeDownSince: not null });
         bool areStopped = pods.Length == 0 || (next == RecoveryStep.Seeding && isMinority && areAllOnDeadNodes);
         TimeSpan deadline = areStopped ? TimeSpan.MaxValue : context.Desired.Times.SwitchDeadline;

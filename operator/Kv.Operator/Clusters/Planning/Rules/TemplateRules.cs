@@ -52,7 +52,7 @@ public static class TemplateRules
                 : record;
         }
 
-        bool dropsOldSettings = wouldSpecCure || hasRefusalLasted;
+        bool dropsOldSettings = (wouldSpecCure || hasRefusalLasted) && !SealSupport.WithholdsSpec(context);
         return dropsOldSettings && context.Rollout.MayTry ? record.Rolling(name, context.Desired.Template) : record;
     }
 
@@ -163,7 +163,7 @@ public static class TemplateRules
         bool retriesEarly = pod.AwaitsDroppedObject && UpgradeRules.AwaitingSnapshot(context) is null &&
             context.Now - context.Rollout.Failure?.At >= context.Desired.Times.BetweenTriesWithoutWayBack;
         bool mayTry = context.Rollout.MayTry || retriesEarly;
-        if (!mayTry || !IsStuck(context, member, pod, own))
+        if (!mayTry || SealSupport.WithholdsSpec(context) || !IsStuck(context, member, pod, own))
             return null;
         string why = pod.AwaitsDroppedObject
             ? "Its old settings name something that no longer exists, so it gets the new ones."
