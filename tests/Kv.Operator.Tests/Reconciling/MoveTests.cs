@@ -162,6 +162,22 @@ public sealed class MoveTests
         Assert.Equal(["demo-3"], Assert.Single(rule.LabelSelector.MatchExpressions).Values);
     }
 
+    [Fact]
+    public async Task After_a_scale_up_the_delay_before_a_move_counts_from_the_third_voter()
+    {
+        using Harness harness = await PlacedAsync("a1", "b1");
+        await WaitAsync(harness, hours: 1);
+        AddNode(harness, "c1");
+        harness.Kubelet.Placements["demo-2"] = "a1";
+
+        harness.Change(cluster => cluster.Spec.Replicas = 3);
+        await harness.RunAsync(minutes: 9);
+        Assert.Equal(("SharedNode", 0), (ToleranceOf(harness).Reason, harness.CallFaultInjector.CountOf("remove")));
+
+        await harness.RunAsync(minutes: 10);
+        Assert.Equal("Spread", ToleranceOf(harness).Reason);
+    }
+
     private static V1PodSpec SpecOf(Harness harness, string member) =>
         harness.Api.All<V1Pod>().Single(pod => pod.Name() == member).Spec;
 
