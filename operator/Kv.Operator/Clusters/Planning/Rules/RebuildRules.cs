@@ -29,7 +29,10 @@ public static class RebuildRules
                 marked.MarkedFor, $"Restored the cluster ID from the volume of {marked.Member}.");
         }
 
-        if (ours.FirstOrDefault(volume => context.Observed.Record.Find(volume.Member) is null) is { } unknown)
+        // A claim whose name is not that of a member is ignored, and must not keep the steps below from running.
+        ObservedVolume? unknown = ours.FirstOrDefault(volume =>
+            context.Desired.SerialOf(volume.Member) >= 0 && context.Observed.Record.Find(volume.Member) is null);
+        if (unknown is not null)
             return RecordMemberOf(context, unknown);
 
         ObservedPod? stray = context.Observed.Pods.FirstOrDefault(pod => IsStray(context, pod));
@@ -67,13 +70,10 @@ public static class RebuildRules
                 "It is in the member list but was missing from the status.");
     }
 
-    /// <summary>Adds the member that a volume belongs to, and that the status lacks, to the status. Returns null if the
-    /// volume's name is not that of a member.</summary>
-    private static ClusterAction? RecordMemberOf(PlanContext context, ObservedVolume volume)
+    /// <summary>Adds the member that a volume belongs to, and that the status lacks, to the status.</summary>
+    private static ClusterAction RecordMemberOf(PlanContext context, ObservedVolume volume)
     {
         int serial = context.Desired.SerialOf(volume.Member);
-        if (serial < 0)
-            return null;
 
         if (!context.HasFormed)
         {
