@@ -1,6 +1,7 @@
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Resources.MemberPods;
 using Kv.Operator.Tests.Planning;
 using Kv.Testing;
@@ -10,7 +11,8 @@ namespace Kv.Operator.Tests.Reconciling;
 /// <summary>Mixes limits that are too low with images, Secrets and ConfigMaps that vanish, two at a time. The
 /// administrator reads only status.problems, and does only what it says. That must end every outage.
 /// <para>The cluster has a twin that no change of the spec reaches. While that twin takes writes, the cluster must soon
-/// take them too, without the administrator.</para></summary>
+/// take them too, without the administrator.</para>
+/// <para>A second storm has a policy that refuses one kind of action, together with one other fault.</para></summary>
 [Quick]
 public sealed class AdviceStormTests
 {
@@ -60,6 +62,37 @@ public sealed class AdviceStormTests
         Assert.True(world.IsInDesiredState(), Tell(world));
     }
 
+    [Theory]
+    [Seeds(40, Few = 6)]
+    [InlineData(7100143)] // the memory is full, and the rollout of a higher limit has the banned image
+    public async Task Following_the_status_ends_every_outage_under_a_policy(int seed)
+    {
+        var random = new Random(seed);
+        using var world = new Harness(random.GetItems<int>([1, 3, 3, 3, 5], 1)[0], isCacheBehind: true);
+        var site = new Site(world);
+        world.Change(cluster => cluster.Spec.Snapshots = random.Next(4) == 0 ? null : Disasters.Nightly());
+        await world.SettleAsync();
+        for (int round = 0; round < 3; round++)
+        {
+            world.Events.Add($"Storm: a policy refuses {site.EnactPolicy(random)}");
+            world.Events.Add($"Storm: {site.DisturbUnderPolicy(random)}");
+            await StepAsync(world, random.Next(2, 40));
+            await FollowAdviceAsync(world, site);
+
+            // The outage is over, but the policy may still hold up a change. The status must name the policy then.
+            world.Change(cluster => cluster.Spec.RolloutWindows = null);
+            for (int minute = 0; minute < 120 && !site.IsSettled; minute++)
+            {
+                await world.RunAsync(minutes: 1);
+                site.FollowAdvice(mayLiftPolicy: minute >= 3);
+            }
+
+            Assert.True(site.IsSettled, Tell(world));
+            Assert.DoesNotContain(world.Reasons, each => each.Reason == "InvalidSpec");
+            site.EndPolicy();
+        }
+    }
+
     private static async Task CatchUpWithTwinAsync(Harness world)
     {
         for (int step = 0; step < BehindTwinMax && !world.Members.Limits.TakesWrites; step++)
@@ -104,7 +137,17 @@ public sealed class AdviceStormTests
     /// <summary>What the spec names, and the people who change it.</summary>
     private sealed class Site
     {
+        /// <summary>The requests that a policy may deny. A ban of the members' image is a further kind of policy.
+        /// </summary>
+        private static readonly string[] Calls =
+        [
+            "create V1Pod", "delete V1Pod", "update V1Pod", "create V1PersistentVolumeClaim",
+            "update V1PersistentVolumeClaim", "delete V1PersistentVolumeClaim", "create V1KvSnapshot", "create V1Job",
+            "apply V1PodDisruptionBudget",
+        ];
+
         private readonly Harness _world;
+        private readonly SimulatedPolicy _policy;
         private readonly Dictionary<string, string> _names = [];
         private long _limitBytes;
         private int _serial;
@@ -114,6 +157,7 @@ public sealed class AdviceStormTests
         public Site(Harness world)
         {
             _world = world;
+            _policy = new SimulatedPolicy(world);
             (world.Members.Limits.MemoryBytes, world.Members.Limits.DatabaseBytes) = (200 * Mebibyte, 200 * Mebibyte);
             Limit(512 * Mebibyte);
             Array.ForEach(Kinds, Rename);
@@ -122,6 +166,8 @@ public sealed class AdviceStormTests
         /// <summary>Pruning follows a change of the spec, so it spares the twin. It does not count together with a
         /// limit that is too low, because then neither the old settings nor the new ones can work.</summary>
         public bool TwinTakesWrites => !_isTwinHarmed && !(_hasPruned && HasLowLimit);
+
+        public bool IsSettled => _world.IsInDesiredState() && _world.Members.Limits.TakesWrites;
 
         private bool HasLowLimit => _limitBytes < NeededBytes || _world.Cluster!.Spec.Storage.Quota is not null;
 
@@ -150,6 +196,52 @@ public sealed class AdviceStormTests
             return what;
         }
 
+        public string EnactPolicy(Random random)
+        {
+            if (random.Next(3) > 0)
+                return _policy.DeniedCall = random.GetItems(Calls, 1)[0];
+
+            _policy.BannedImages.Add(_names["image"]);
+            return _names["image"];
+        }
+
+        /// <summary>Ends the policy, and takes back the administrator's waiver of the snapshot.</summary>
+        public void EndPolicy()
+        {
+            _policy.Lift();
+            Edit(spec => spec.Upgrade = null);
+        }
+
+        /// <summary>Causes one fault, or makes one change that needs the requests which a policy may deny.</summary>
+        public string DisturbUnderPolicy(Random random)
+        {
+            int replicas = _world.Cluster!.Spec.Replicas;
+            string member = random.GetItems([.. _world.Members.Members.Select(SimulatedMembers.HostOf)], 1)[0];
+            switch (random.Next(10))
+            {
+                case < 2:
+                    LosePods(random);
+                    _world.Api.MarkDeleted<V1Pod>(member);
+                    return "pods are lost";
+                case 2 when replicas >= 3:
+                    _world.Api.MarkDeleted<V1PersistentVolumeClaim>($"data-{member}");
+                    _world.Api.MarkDeleted<V1Pod>(member);
+                    return $"{member} loses its volume";
+                case 3:
+                    FillStore();
+                    LosePods(random);
+                    return "the store is full of history";
+                case 4:
+                    Edit(spec => spec.Replicas = replicas == 3 ? 5 : 3);
+                    LosePods(random);
+                    return "scaling";
+                default:
+                    string what = Disturb(random);
+                    LosePods(random);
+                    return what;
+            }
+        }
+
         /// <summary>A cluster that has been stable with a sound spec gets a new twin with that spec.</summary>
         public void RenewTwinIfSettled()
         {
@@ -164,10 +256,42 @@ public sealed class AdviceStormTests
                 _world.Api.MarkDeleted<V1Pod>(pod.Name());
         }
 
-        public void FollowAdvice()
+        /// <param name="mayLiftPolicy">Whether the administrator may have any policy changed. Otherwise that is only
+        /// possible for a policy against creating or deleting all pods, under which no outage can be ended.</param>
+        public void FollowAdvice(bool mayLiftPolicy = false)
         {
             foreach (KvProblem problem in _world.Cluster!.Status.Problems ?? [])
+            {
                 Follow(problem);
+                FollowOnPolicy(problem, mayLiftPolicy || _policy.DeniedCall is "create V1Pod" or "delete V1Pod");
+            }
+        }
+
+        private void FollowOnPolicy(KvProblem problem, bool mayLift)
+        {
+            bool Says(string text) => problem.Message.Contains(text, StringComparison.Ordinal);
+            if (!Says(SimulatedPolicy.Denial))
+                return;
+
+            if (Says("spec.upgrade.snapshotBefore to false"))
+                Edit(spec => spec.Upgrade = new() { SnapshotBefore = false });
+            else if (Says("spec.version") && _policy.BannedImages.Contains(_names["image"]))
+                Rename("image");
+            else if (mayLift)
+                _policy.DeniedCall = null;
+        }
+
+        private void FillStore()
+        {
+            SimulatedMembers members = _world.Members;
+            foreach (string member in members.Members.Select(SimulatedMembers.HostOf))
+            {
+                members.StoreBytes[member] = 1L << 40;
+                members.FullOfHistory.Add(member);
+            }
+
+            members.Revision++;
+            members.Alarms.Add(new ObservedAlarm(members.Members[0].Id, AlarmKind.NoSpace));
         }
 
         // A person can tell whether the spec itself has the fault that a message names. If not, there is nothing to do.
