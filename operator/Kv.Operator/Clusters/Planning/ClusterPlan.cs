@@ -170,9 +170,10 @@ public static class ClusterPlan
         // writes fail until the alarm is disarmed.
         new("reclaim space", ProgressReason.MakingRoom, AlarmRules.ReclaimSpace),
 
-        // Takes the snapshot before an upgrade at once if a member cannot run its old image. The usual rule for that
-        // snapshot would never be reached, because "repair" would wait for the member that only the upgrade can help.
-        new("hurry upgrade", ProgressReason.TakingSnapshot, UpgradeRules.HurryForMissingImage),
+        // Takes the snapshot before an upgrade at once if a member cannot run its old image, or if a full store needs a
+        // rollout that is refused. The usual rule for that snapshot would never be reached, because "repair" or "report
+        // full store" would wait for what only the upgrade can bring.
+        new("hurry upgrade", ProgressReason.TakingSnapshot, UpgradeRules.Hurry),
 
         // Cancels the move of a member to a better node if the move cannot succeed, or if a member needs repair. This
         // rule precedes "finish joining", because the move's joining member would block the repair.

@@ -19,6 +19,9 @@ public sealed class Rollout(PlanContext context)
     /// is no such problem.</summary>
     public ClusterAction.Blocked? Hold => TooSmallQuota ?? Refusal;
 
+    /// <summary>Whether the API server has refused the new pod of the rolling update.</summary>
+    public bool IsRefused => Refusal is not null;
+
     /// <summary>Whether the rollout has failed or is held back, so that the members keep their present
     /// settings.</summary>
     public bool IsStopped => Failure is not null || Hold is not null;
@@ -165,6 +168,17 @@ public sealed class Rollout(PlanContext context)
     };
 
     /// <summary>Returns the API server's refusal of a pod, followed by the cure if a policy is the cause.</summary>
-    private static string WithCure(string error) =>
-        RefusedAction.QuotesPolicy(error) ? $"{error.TrimEnd('.')}. {RefusedAction.CureForPod}" : error;
+    private string WithCure(string error)
+    {
+        if (!RefusedAction.QuotesPolicy(error))
+            return error;
+
+        // While an upgrade waits for its snapshot, the desired template still has the old image.
+        string? image = context.Observed.Templates.FirstOrDefault(each => each.Hash == Desired)?.Image;
+        string cure = context.Desired.Upgrade is { } upgrade && upgrade.From == image
+            ? $"The new pod gets the version {upgrade.To} only after the snapshot before the upgrade. If the policy " +
+                "refuses that version too, change the policy."
+            : RefusedAction.CureForPod;
+        return $"{error.TrimEnd('.')}. {cure}";
+    }
 }

@@ -29,19 +29,24 @@ public static class UpgradeRules
         return AwaitingSnapshot(context) is { } upgrade ? Skip(upgrade, stranded) : null;
     }
 
-    /// <summary>Takes the snapshot before an upgrade at once, even outside the rollout window, if a member cannot run
-    /// its old image and so needs the new image. The snapshot is skipped only if its Job cannot pull the old image
-    /// either. Returns null if no member needs the image, if no upgrade waits for a snapshot, or if there is only
-    /// waiting to do.</summary>
-    public static ClusterAction? HurryForMissingImage(PlanContext context)
+    /// <summary>Takes the snapshot before an upgrade at once, even outside the rollout window, if the new image is
+    /// urgent. That is so if a member cannot run its old image. It is also so if the store is full and the API server
+    /// refuses the rollout, because a larger quota or memory limit may reach the members only with the new image. The
+    /// snapshot is skipped only if neither a member nor the snapshot's Job can pull the old image. Returns null if the
+    /// upgrade is not urgent, if no upgrade waits for a snapshot, or if there is only waiting to do.</summary>
+    public static ClusterAction? Hurry(PlanContext context)
     {
+        if (AwaitingSnapshot(context) is not { } upgrade)
+            return null;
+
         MemberContext? stranded = FindStranded(context, context.Desired.Times.ImageMissingFor);
-        if (stranded is null || AwaitingSnapshot(context) is not { } upgrade)
+        bool isRemedyRefused = context.Rollout.IsRefused && AlarmRules.ReportFull(context) is not null;
+        if (stranded is null && !isRemedyRefused)
             return null;
 
         // The snapshot's Job gets a little time after the request, because an image pull may fail for only a moment.
         bool hasTried = context.Now - RecordOf(context)?.At >= context.Desired.Times.FailingBeforeChange;
-        if (hasTried && context.Observed.UpgradeSnapshot is { IsOurs: true, LacksImage: true })
+        if (stranded is not null && hasTried && context.Observed.UpgradeSnapshot is { IsOurs: true, LacksImage: true })
             return Skip(upgrade, stranded);
         return AdvanceSnapshot(context, upgrade) is { IsPassive: false } step ? step : null;
     }
