@@ -50,7 +50,7 @@ internal sealed class HistoryCommand(
             ArchiveReader archive = await source.OpenAsync(parsed, folder, latest, new ClusterAccess(), token);
             TimelineWindow[] windows =
             [
-                .. Searched(archive, latest.Earlier).Where(each => timeline is null || IsNamed(each)),
+                .. archive.WindowsUpTo(latest.Earlier).Where(each => timeline is null || IsNamed(each)),
             ];
             if (windows.Length == 0)
                 throw new CommandFailedException($"{folder.Url} holds no {sought}");
@@ -62,16 +62,6 @@ internal sealed class HistoryCommand(
             AsOfOption.Warn(folder.Store, error);
             return await report.PrintAsync(table => print(parsed, table));
         });
-    }
-
-    /// <summary>Returns the timelines to search. In the archive of a replaced cluster, those are only the timelines
-    /// that have led to the data of the promoted cluster.</summary>
-    private static IEnumerable<TimelineWindow> Searched(ArchiveReader archive, EarlierCluster? earlier)
-    {
-        if (earlier?.ClusterId is not { } id)
-            return archive.Windows;
-        int? last = archive.History.PresentOf(id, owner: null)?.Number;
-        return archive.HistoryOf(id).Where(each => each.Timeline.Number <= last);
     }
 
     // An unreachable cluster only causes a warning, because the history is most needed during an outage.

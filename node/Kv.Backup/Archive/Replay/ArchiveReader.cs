@@ -168,6 +168,17 @@ public sealed class ArchiveReader
         return Windows.Where(each => related.Contains(each) || lineage.Continues(each.Timeline.Record!.ClusterId));
     }
 
+    /// <summary>Returns the timelines in which to look for changes. In the archive of a replaced cluster, those are
+    /// only the timelines that have led to the data of the promoted cluster.</summary>
+    /// <param name="earlier">Null if the archive is read for its own cluster.</param>
+    public IEnumerable<TimelineWindow> WindowsUpTo(EarlierCluster? earlier)
+    {
+        if (earlier?.ClusterId is not { } id)
+            return Windows;
+        int? last = History.PresentOf(id, owner: null)?.Number;
+        return HistoryOf(id).Where(each => each.Timeline.Number <= last);
+    }
+
     /// <summary>Returns the warnings for a moment in the archive of a cluster that the restored one has replaced.
     /// </summary>
     private static IEnumerable<string> DescribeEarlier(

@@ -44,7 +44,7 @@ public sealed class ArchiveRunner : IAsyncDisposable
         get
         {
             ArchiveProgress? progress = _archiver.Progress;
-            var stored = ArchiveStatus.Of(progress);
+            var stored = ArchiveStatus.Of(progress, _marks, _timelines);
 
             // An open timeline is written only now and then, so there a failure counts until a write succeeds.
             RetriedFailure? failure = _failure;
@@ -58,12 +58,6 @@ public sealed class ArchiveRunner : IAsyncDisposable
                 RetentionStall = _upkeep.RetentionStall,
                 ClockProblem = _archiver.ClockProblem,
                 HasWritten = progress is null ? null : _archiver.HasWritten,
-                Replaced = _marks.IsReplaced,
-                ReplacedBy = _marks.ReplacedBy,
-                Timelines = _timelines.With(progress),
-                EarlierLife = _marks.IsReplaced == true ? null : _timelines.EarlierLifeOf(progress),
-                Promotion = _timelines.PromotionOf(progress),
-                Keys = _timelines.KeysWith(progress),
             };
         }
     }

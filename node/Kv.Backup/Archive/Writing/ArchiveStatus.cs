@@ -61,6 +61,18 @@ public sealed record ArchiveStatus
     /// <summary>For which keys the listed timelines are encrypted, oldest first.</summary>
     public IReadOnlyList<KeyPeriod>? Keys { get; init; }
 
+    /// <summary>Returns what is known about the archive's contents, without the archiver's own problems.</summary>
+    public static ArchiveStatus Of(ArchiveProgress? progress, MarkWatcher marks, TimelineList timelines) =>
+        Of(progress) with
+        {
+            Replaced = marks.IsReplaced,
+            ReplacedBy = marks.ReplacedBy,
+            Timelines = timelines.With(progress),
+            EarlierLife = marks.IsReplaced == true ? null : timelines.EarlierLifeOf(progress),
+            Promotion = timelines.PromotionOf(progress),
+            Keys = timelines.KeysWith(progress),
+        };
+
     public static ArchiveStatus Of(ArchiveProgress? progress) => progress is null ? new() : new()
     {
         Timeline = progress.Timeline.Number,
