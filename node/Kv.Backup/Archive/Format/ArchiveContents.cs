@@ -22,7 +22,7 @@ public sealed partial class ArchiveContents
     private readonly SortedSet<int> _numbers = [];
     private readonly SortedSet<int> _listedRecords = [];
     private readonly Dictionary<int, ArchiveDamagedException> _unreadable = [];
-    private readonly HashSet<string> _markKeys = [];
+    private readonly Dictionary<string, DateTime> _markTimes = [];
     private int _recordCount;
     private int _segmentPages;
 
@@ -46,7 +46,7 @@ public sealed partial class ArchiveContents
     public int NextNumber { get; private set; } = 1;
 
     /// <summary>Whether the listing showed any <see cref="ReplacementMark"/>.</summary>
-    public bool HasMarks => _markKeys.Count > 0;
+    public bool HasMarks => _markTimes.Count > 0;
 
     public static async Task<ArchiveContents> ReadAsync(ArchiveFolder folder, CancellationToken cancellationToken)
     {
@@ -87,7 +87,11 @@ public sealed partial class ArchiveContents
     }
 
     /// <summary>Whether the listing showed a <see cref="ReplacementMark"/> for this cluster.</summary>
-    public bool ListsMarkOf(string clusterId) => _markKeys.Contains(_folder.ReplacedKey(clusterId));
+    public bool ListsMarkOf(string clusterId) => MarkTimeOf(clusterId) is not null;
+
+    /// <summary>When this cluster's mark was written, by the store's clock; null if the listing showed none.</summary>
+    public DateTime? MarkTimeOf(string clusterId) =>
+        _markTimes.TryGetValue(_folder.ReplacedKey(clusterId), out DateTime written) ? written : null;
 
     private static bool HasRecord(List<StoredObject> files) =>
         files.Exists(file => file.Key.EndsWith(ArchiveFolder.RecordEnding, StringComparison.Ordinal));
@@ -112,7 +116,7 @@ public sealed partial class ArchiveContents
             else if (!Harmless().IsMatch(found.Key))
                 Stray ??= found.Key;
             else if (found.Key.StartsWith(_folder.ReplacedKey(""), StringComparison.Ordinal))
-                AddMark(found.Key);
+                AddMark(found);
             if (_recordCount > 4 * RecordsMax || _segmentPages > SegmentPagesMax)
                 throw new CommandFailedException($"{_folder.Url} holds too many files for one archive");
         }
@@ -146,9 +150,10 @@ public sealed partial class ArchiveContents
         _segmentPages += timeline.Listed.PageCount - pagesBefore;
     }
 
-    private void AddMark(string key)
+    private void AddMark(StoredObject mark)
     {
-        if (key[_folder.ReplacedKey("").Length..].All(char.IsAsciiHexDigitLower) && _markKeys.Add(key))
+        string name = mark.Key[_folder.ReplacedKey("").Length..];
+        if (name.All(char.IsAsciiHexDigitLower) && _markTimes.TryAdd(mark.Key, mark.Time))
             _recordCount++;
     }
 

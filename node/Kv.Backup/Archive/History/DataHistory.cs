@@ -68,8 +68,14 @@ public sealed class DataHistory(ArchiveContents contents)
     {
         TimelineRecord[] inSamePlace = [.. Walk(timeline, followsData: false)];
         TimelineRecord[] withSameData = [.. Walk(timeline, followsData: true)];
-        string[] takenOver = [.. inSamePlace.SelectMany(each => each.Continues?.GetTakenOverIds() ?? []).Distinct()];
-        IEnumerable<string> lives = inSamePlace.SelectMany(RestoredIdsOf).Distinct()
+        string[] reached = [.. inSamePlace.SelectMany(RestoredIdsOf).Distinct()];
+
+        // A promotion begins a new chapter in its place. A later restore of an older cluster's data does not make that
+        // cluster an earlier life again, because the notice that it was replaced is out of date.
+        IEnumerable<string> outdated = reached.Intersect(ClustersBeforePromotion(inSamePlace));
+        IEnumerable<string> recorded = inSamePlace.SelectMany(each => each.Continues?.GetTakenOverIds() ?? []);
+        string[] takenOver = [.. outdated.Union(recorded)];
+        IEnumerable<string> lives = reached
             .Where(id => id == timeline.ClusterId || (!takenOver.Contains(id) && !RunsBeside(id, timeline)));
         return new Lineage([.. lives], [.. withSameData.SelectMany(RestoredIdsOf).Distinct()], takenOver);
     }
@@ -112,8 +118,24 @@ public sealed class DataHistory(ArchiveContents contents)
             .Any(each => each is { Parent: null, Continues: null } && each.Number > last && last > 0);
     }
 
+    /// <summary>Whether a timeline's cluster, or an earlier life of it, had been marked as replaced by this time.
+    /// </summary>
+    public bool WasReplacedAt(TimelineRecord timeline, DateTime time) =>
+        LineageOf(timeline).Lives.Any(id => contents.MarkTimeOf(id) < time);
+
     private static IEnumerable<string> RestoredIdsOf(TimelineRecord timeline) =>
         [timeline.ClusterId, .. timeline.Continues?.GetRestoredIds() ?? []];
+
+    /// <summary>Returns the clusters that were archived here before the latest promotion among these timelines.
+    /// </summary>
+    /// <param name="timelines">Newest first.</param>
+    private IEnumerable<string> ClustersBeforePromotion(TimelineRecord[] timelines)
+    {
+        if (Array.Find(timelines, each => each.Continues?.Kind == LinkKind.Promotion) is not { } promoted)
+            return [];
+        return _records.Where(each => each.Number < promoted.Number).Select(each => each.ClusterId)
+            .Where(id => id != promoted.ClusterId);
+    }
 
     /// <summary>Returns a timeline and all timelines before it, newest first. The walk ends at a promotion, because
     /// the cluster before a promotion has served in another place.</summary>
@@ -145,9 +167,13 @@ public sealed class DataHistory(ArchiveContents contents)
 
         TimelineRecord[] ofLink = [.. older.Where(each => each.ClusterId == link.ClusterId)];
         TimelineRecord? linked = Array.Find(ofLink, each => each.Number == link.Timeline) ?? ofLink.LastOrDefault();
-        if (!followsData)
-            return [parent, linked];
-        return link.Kind == LinkKind.Empty ? [] : [linked];
+        if (followsData)
+            return link.Kind == LinkKind.Empty ? [] : [linked];
+
+        // A cluster that was installed again has no parent. If it was restored from this archive, it has taken the
+        // place of the cluster that wrote here last, even if its data is that of an older one.
+        bool isReinstalled = timeline.Parent is null && link.Kind == LinkKind.Restore && linked is not null;
+        return [isReinstalled ? older[^1] : parent, linked];
     }
 
     /// <summary>Whether an unrelated cluster has gone on writing to the archive after a timeline's cluster began. Two

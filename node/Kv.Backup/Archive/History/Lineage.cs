@@ -7,7 +7,8 @@ namespace Kv.Backup;
 /// same place, whether or not its data was restored. A notice that one of them was replaced concerns this cluster too.
 /// </param>
 /// <param name="RestoredFrom">The cluster itself, and the clusters whose data it continues by restores alone.</param>
-/// <param name="TakenOver">The clusters whose data it continues through a promotion.</param>
+/// <param name="TakenOver">The clusters whose data it continues through a promotion, and those from before a
+/// promotion in its place. A notice that one of them was replaced does not concern this cluster.</param>
 public sealed record Lineage(
     IReadOnlyList<string> Lives, IReadOnlyList<string> RestoredFrom, IReadOnlyList<string> TakenOver)
 {

@@ -144,6 +144,10 @@ public sealed class ArchiveReader
     {
         TimelineWindow window = Windows.First(each => each.Timeline.Number == point.Timeline);
         Lineage lineage = History.LineageOf(window.Timeline.Record!);
+
+        // If this site was promoted back since, the members must know that the restored clusters' marks are outdated.
+        IReadOnlyList<string> takenOverSince = History.LineageOf(Windows[^1].Timeline.Record!).TakenOver;
+        IEnumerable<string> outdated = lineage.RestoredFrom.Intersect(takenOverSince);
         return new RestoreOrigin($"{_folder.Url}, timeline {point.Timeline}, entry {point.Index}", Result: result)
         {
             Link = new DataLink(LinkKind.Restore, point.ClusterId)
@@ -152,7 +156,7 @@ public sealed class ArchiveReader
                 Timeline = point.Timeline,
                 Revision = point.Revision,
                 RestoredFrom = DataLink.Join(lineage.RestoredFrom.Skip(1)),
-                TakenOver = DataLink.Join(lineage.TakenOver),
+                TakenOver = DataLink.Join(outdated.Concat(lineage.TakenOver)),
             },
         };
     }
@@ -289,7 +293,7 @@ public sealed class ArchiveReader
             .. (target switch
             {
                 { Timeline: { } number } => Windows.Where(each => each.Timeline.Number == number),
-                { ClusterId: { } id, IsFixed: true } => HistoryOf(id),
+                { ClusterId: { } id, IsFixed: true } => HistoryOf(id).Where(each => !WasAbandoned(each, id, target)),
                 { ClusterId: { } id } => RelatedTo(id, owner: null).Where(each => !IsAfterPromotion(each, target)),
                 _ => Windows,
             }).Where(each => each.Covers(target)),
@@ -310,6 +314,16 @@ public sealed class ArchiveReader
         return line.Length < choices.Length && target.DeletedKey is null
             ? throw Unreachable("the cluster has come back without its data, so name the timeline that is meant")
             : line;
+    }
+
+    /// <summary>Whether the clients had left a timeline's cluster at the target's time. A replaced cluster is still
+    /// archived, so after a site was promoted back, its archive has times at which the other site served.</summary>
+    /// <param name="clusterId">The cluster whose past is wanted.</param>
+    private bool WasAbandoned(TimelineWindow window, string clusterId, RestoreTarget target)
+    {
+        TimelineRecord record = window.Timeline.Record!;
+        return target.Time is { } time && window.Covers(target) && History.WasReplacedAt(record, time)
+            && !RelatedTo(clusterId, owner: null).Contains(window);
     }
 
     /// <summary>Whether a timeline is newer than those of the replaced cluster for which the target is meant. The

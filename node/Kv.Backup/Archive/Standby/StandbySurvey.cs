@@ -43,7 +43,8 @@ internal sealed class StandbySurvey(ArchiveFolder folder, ArchiveContents conten
         {
             Timeline chosen = contents.Restorable.FirstOrDefault(each => each.Number == named)
                 ?? throw new StandbyException(StandbyState.NoArchive, $"{folder.Url} has no timeline {named}");
-            return held is null || Continues(chosen, held) ? chosen : throw OtherThan(held);
+            bool mayReplace = held is null || Continues(chosen, held) || IsRestoredLifeOf(held, chosen.Record!);
+            return mayReplace ? chosen : throw OtherThan(held!);
         }
 
         if (contents.NewestLoss is { } loss)
@@ -105,6 +106,11 @@ internal sealed class StandbySurvey(ArchiveFolder folder, ArchiveContents conten
         Lineage lineage = _history.LineageOf(timeline.Record!);
         return line.Contains(timeline) || line.Any(each => lineage.Continues(each.Record!.ClusterId));
     }
+
+    /// <summary>Whether a timeline's cluster has taken the source's place with restored data. That data may be older
+    /// than the source, and the standby's status has then advised to name this timeline.</summary>
+    private bool IsRestoredLifeOf(TimelineRecord held, TimelineRecord later) =>
+        later.Continues?.Kind is LinkKind.Restore or LinkKind.Rebuild && _history.LaterLivesOf(held).Contains(later);
 
     private IReadOnlyList<Timeline> LineOf(TimelineRecord record) => _history.RelatedTo(record.ClusterId, record.Owner);
 

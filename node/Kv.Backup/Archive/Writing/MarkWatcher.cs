@@ -82,6 +82,8 @@ public sealed class MarkWatcher(ArchiveFolder folder, ArchiverOptions options)
     {
         if (options.Recipients is "" || (mark.Owner is not null && mark.Owner == options.Owner))
             return true;
+        if (progress?.Origin?.GetTakenOverIds().Contains(mark.ClusterId) == true)
+            return false;
         if (progress?.Origin?.GetRestoredIds().Contains(mark.ClusterId) == true)
             return true;
 

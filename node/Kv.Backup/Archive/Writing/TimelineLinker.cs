@@ -19,8 +19,8 @@ internal sealed class TimelineLinker(ArchiveFolder folder, ArchiveContents conte
 
         // A member keeps reporting its origin for good, so the origin is news only until a timeline has recorded it.
         // Without Kubernetes, a restored cluster may have the ID of an earlier one.
-        if (origin is not null && !own.Any(each => each.Continues == origin))
-            return origin;
+        if (origin is not null && !own.Any(each => HasRecorded(each, origin)))
+            return origin.Kind == LinkKind.Restore ? WithPromotionsOfPlace(record, origin) : origin;
         if (own.Length == 0 || record.Origin == record.Number)
             return await FindEmptyStartAsync(record, first, token);
 
@@ -28,6 +28,14 @@ internal sealed class TimelineLinker(ArchiveFolder folder, ArchiveContents conte
         bool isAfterGap = record.Cause is TimelineCause.Gap or TimelineCause.Damage;
         return isAfterGap ? previous.Continues : RebuildOf(previous);
     }
+
+    private static bool HasRecorded(TimelineRecord timeline, DataLink link) =>
+        timeline.Continues is { } recorded && recorded with { TakenOver = link.TakenOver } == link;
+
+    // A restore knows only the past of its data. The link must also tell of the promotions in the cluster's place,
+    // because an outdated mark would stop the cluster once retention has deleted the promoted cluster's timeline.
+    private DataLink WithPromotionsOfPlace(TimelineRecord record, DataLink restore) =>
+        restore with { TakenOver = DataLink.Join(_history.LineageOf(record with { Continues = restore }).TakenOver) };
 
     // The surviving member may have been behind the archive or ahead of it, so the revision is not known.
     private DataLink RebuildOf(TimelineRecord previous)
