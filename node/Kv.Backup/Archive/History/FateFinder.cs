@@ -11,7 +11,7 @@ internal sealed class FateFinder(ArchiveFolder folder, ArchiveContents contents)
     public async Task<SourceFate?> FindAsync(TimelineRecord held, CancellationToken token)
     {
         IReadOnlyList<TimelineRecord> later = _history.LaterLivesOf(held);
-        if (await FindMarkAsync(later is [.., var last] ? [held, last] : [held], token) is { } mark)
+        if (await FindMarkAsync(EndsOf(held, later), token) is { } mark)
             return new SourceFate(FateKind.Replaced, mark.ReplacedBy, Timeline: null);
 
         // After a mere gap in the archive, the source goes on with the same data.
@@ -24,6 +24,14 @@ internal sealed class FateFinder(ArchiveFolder folder, ArchiveContents contents)
         bool isOfAnother = newest is not null && newest.Number > held.Number && !later.Contains(newest);
         return isOfAnother ? new SourceFate(FateKind.Unknown, newest!.ClusterId, newest.Number) : null;
     }
+
+    /// <summary>Returns the clusters whose mark would mean that the source was replaced. Those are all lives of the
+    /// source, because another standby may hold any of them when it is promoted.</summary>
+    public IEnumerable<string> LivesOf(TimelineRecord held) =>
+        EndsOf(held, _history.LaterLivesOf(held)).SelectMany(each => _history.LineageOf(each).Lives).Distinct();
+
+    private static TimelineRecord[] EndsOf(TimelineRecord held, IReadOnlyList<TimelineRecord> later) =>
+        later is [.., var last] ? [held, last] : [held];
 
     private FateKind KindOf(TimelineRecord present, TimelineRecord held)
     {

@@ -32,9 +32,10 @@ internal sealed class SourceWatch(ArchiveFolder folder, TimeProvider clock)
     /// <summary>Takes the fate from a listing, which the caller may have made for another purpose.</summary>
     public async Task NoteAsync(ArchiveContents contents, TimelineRecord held, CancellationToken token)
     {
-        SourceFate? fate = await new FateFinder(folder, contents).FindAsync(held, token);
-        string[] clusters = fate?.Kind == FateKind.Replaced ? [] : [held.ClusterId, fate?.ClusterId ?? held.ClusterId];
-        IEnumerable<string> unmarked = clusters.Distinct().Where(id => !contents.ListsMarkOf(id));
+        var finder = new FateFinder(folder, contents);
+        SourceFate? fate = await finder.FindAsync(held, token);
+        IEnumerable<string> clusters = fate?.Kind == FateKind.Replaced ? [] : finder.LivesOf(held);
+        IEnumerable<string> unmarked = clusters.Where(id => !contents.ListsMarkOf(id));
         string[] awaited = [folder.TimelineKey(contents.NextNumber), .. unmarked.Select(folder.ReplacedKey)];
         _listing = new Listing(held.Id, fate, awaited, clock.GetTimestamp());
         _probedAt = clock.GetTimestamp();
