@@ -1,5 +1,6 @@
 using Kv.Backup;
 using Kv.Files;
+using Kv.Node.Tests.Replication;
 using Kv.Primitives;
 using Kv.Testing;
 
@@ -13,14 +14,20 @@ internal sealed class ArchiveWorld : IAsyncDisposable
 
     private readonly TempDirectory _scratch = new();
     private readonly Dictionary<int, (LogArchiver Log, MarkWatcher Marks, ArchiveUpkeep Upkeep)> _archivers = [];
+    private readonly string _name;
+    private TimelineList? _timelines;
     private int _restores;
 
-    public ArchiveWorld(int founders = 3, int seed = 1)
+    /// <param name="clock">The clock of other worlds in the same test; null if there are none.</param>
+    /// <param name="bucket">The bucket of another world; null for a bucket of this world's own.</param>
+    public ArchiveWorld(
+        int founders = 3, int seed = 1, ManualTime? clock = null, MemoryStore? bucket = null, string prefix = "a/")
     {
-        Cluster = new ArchivedCluster(founders, seed);
+        Cluster = new ArchivedCluster(founders, seed, clock);
         StoreClock = new ShiftedTime(Cluster.Clock);
-        Store = new MemoryStore(StoreClock);
-        Folder = new ArchiveFolder(Store, "a/");
+        Store = bucket ?? new MemoryStore(StoreClock);
+        Folder = new ArchiveFolder(Store, prefix);
+        _name = $"{prefix}{seed}";
         Options = new ArchiverOptions { Clock = ArchiverClock, Owner = "demo", SegmentBytes = 60_000, Log = Log.Add };
     }
 
@@ -73,11 +80,21 @@ internal sealed class ArchiveWorld : IAsyncDisposable
         await TryAsync(Archiver(archiver).Upkeep.StepAsync);
     }
 
+    /// <summary>Lets the first archiver list the timelines if it needs to, and returns what it then reports.</summary>
+    public async Task<ArchiveStatus> ReportAsync()
+    {
+        TimelineList timelines = _timelines ??= new TimelineList(Folder);
+        await TryAsync(token => timelines.StepAsync(Progress, Archiver(0).Upkeep.TrimCount, token));
+        return ArchiveStatus.Of(Progress, Archiver(0).Marks, timelines);
+    }
+
     public Task FlushAsync(int archiver = 0) => Archiver(archiver).Log.FlushAsync(Token);
 
     /// <summary>Ends an archiver without a word. Its next step starts a new one.</summary>
     public async Task KillAsync(int archiver = 0)
     {
+        if (archiver == 0)
+            _timelines = null;
         if (_archivers.Remove(archiver, out var killed))
             await killed.Log.DisposeAsync();
     }
@@ -120,29 +137,32 @@ internal sealed class ArchiveWorld : IAsyncDisposable
     }
 
     /// <summary>Replaces the cluster with one that is restored from the archive.</summary>
-    public async Task RestoreInPlaceAsync(RestoreTarget target, long minRevision = 0)
+    /// <param name="from">The archive; null for this world's own.</param>
+    public async Task RestoreInPlaceAsync(RestoreTarget target, long minRevision = 0, ArchiveFolder? from = null)
     {
         const string Url = "http://127.0.0.9:2380";
         var options = new RestoreOptions
         {
             Name = "m",
             Members = RestoreOptions.ReadMembers($"m={Url}", "m", Url),
-            Token = $"restore-{++_restores}",
+            Token = $"{_name}-restore-{++_restores}",
             DataDirectory = _scratch[$"restored-{_restores}"],
             WalDirectory = "",
+            Log = SteppedMember.LogOptions,
             SkipsHashCheck = false,
             BumpRevision = 1000,
             MinRevision = minRevision,
         };
-        ArchiveReader archive = await OpenAsync();
+        from ??= Folder;
+        ArchiveReader archive = await ArchiveReader.OpenAsync(from, Token);
         await new SnapshotRestore(Disk, options).RunAsync(async file =>
         {
-            using var replay = new Replay(Folder, Plain, Disk, file);
+            using var replay = new Replay(from, Plain, Disk, file);
             RestorePoint point = await archive.ReplayAsync(target, replay, Token);
             long skipped = Math.Max(0, archive.HighestRevisionNear(point) - point.Revision);
             return new ReplayedFile(skipped, replay.SourceSize) { Origin = archive.OriginOf(point, result: "") };
         });
-        Cluster.StartFrom(options.DataDirectory);
+        Cluster.StartFrom(Disk, options.DataDirectory);
     }
 
     public async ValueTask DisposeAsync()

@@ -22,9 +22,12 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
     private readonly Random _random;
     private readonly int _founders;
     private ulong _nextId = 10;
+    private ulong? _lostMember;
 
-    public ArchivedCluster(int founders = 3, int seed = 1)
+    /// <param name="clock">The clock of other clusters in the same test; null if there are none.</param>
+    public ArchivedCluster(int founders = 3, int seed = 1, ManualTime? clock = null)
     {
+        Clock = clock ?? CreateClock();
         (_random, _founders) = (new Random(seed), founders);
         ArchiverClock = new ShiftedTime(Clock);
         Stepped = new SteppedCluster(founders, seed, Adjust);
@@ -33,7 +36,7 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
 
     public SteppedCluster Stepped { get; private set; }
 
-    public ManualTime Clock { get; } = new(new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero));
+    public ManualTime Clock { get; }
 
     public ShiftedTime ArchiverClock { get; }
 
@@ -67,6 +70,8 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
     public SteppedMember? Leader => Stepped.Members.Where(each => each.View.IsLeader).MaxBy(each => each.View.Term);
 
     public long Revision => Leader!.Store.Kv.CurrentRevision;
+
+    public static ManualTime CreateClock() => new(new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero));
 
     /// <summary>Lets time pass for the archive. Raft sees one tick.</summary>
     public void Pass(double seconds = 0.1)
@@ -112,6 +117,21 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
         Stepped.Change(Stepped.Elect(), ConfChangeType.RemoveNode, old, []);
     }
 
+    /// <summary>Cuts a member's power. The member stays down until the next call, unless it is the only one.</summary>
+    public void LoseMember()
+    {
+        if (_lostMember is { } returning)
+            Stepped.Start(returning);
+        ulong[] members = [.. Stepped.Members.Select(each => each.Id.Value)];
+        ulong lost = members[_random.Next(members.Length)];
+        Stepped.Kill(lost);
+        _lostMember = members.Length > 1 ? lost : null;
+        if (_lostMember is null)
+            Stepped.Start(lost);
+        Stepped.Elect();
+        Stepped.AssertEqual();
+    }
+
     public void Force(ulong survivor, long minRevision = 0)
     {
         KillAll();
@@ -125,36 +145,22 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
     /// <param name="clusterId">The new cluster's ID; null to keep the present one.</param>
     public void StartEmpty(int seed, ulong? clusterId = null)
     {
-        (ClusterId, Origin) = (clusterId ?? ClusterId, "");
+        (ClusterId, Origin, _lostMember) = (clusterId ?? ClusterId, "", null);
         Stepped.Dispose();
         Stepped = new SteppedCluster(_founders, seed, Adjust);
         Stepped.Elect();
         Pass();
     }
 
-    /// <summary>Replaces all members with one whose data directory was restored to the real disk.</summary>
-    public void StartFrom(string directory)
+    /// <summary>Replaces all members with one whose data directory was restored or promoted on another disk.</summary>
+    public void StartFrom(IDisk source, string directory)
     {
         KillAll();
         Kv.Files.Log.LogMetadata restored =
-            Kv.Files.Log.LogReader.Summarize(new RealDisk(), new MemberFiles(directory).Log).Metadata;
-        SimulatedDisk disk = Stepped.Disk(restored.NodeId);
-        foreach (string path in Directory.EnumerateFiles(directory, "*", SearchOption.AllDirectories))
-        {
-            string copy = SteppedMember.Files.Root + path[directory.Length..];
-            using FileStream original = File.OpenRead(path);
-            byte[] bytes = new byte[path.EndsWith(".wal", StringComparison.Ordinal) ? 4096 : original.Length];
-            original.ReadExactly(bytes);
-            disk.CreateDirectory(Path.GetDirectoryName(copy)!);
-            using IFile file = disk.Open(copy, FileAccessMode.Create);
-            file.Write(0, bytes);
-            file.Sync();
-            for (string? folder = copy; (folder = Path.GetDirectoryName(folder)) is not null;)
-                disk.SyncDirectory(folder);
-        }
-
+            Kv.Files.Log.LogReader.Summarize(source, new MemberFiles(directory).Log).Metadata;
+        Copy(source, directory, Stepped.Disk(restored.NodeId), SteppedMember.Files.Root);
         ClusterId = restored.ClusterId;
-        Origin = RestoreOrigin.FindLink(new RealDisk(), directory, ClusterId);
+        Origin = RestoreOrigin.FindLink(source, directory, ClusterId);
         Stepped.Start(restored.NodeId);
         Stepped.Elect();
         Pass();
@@ -228,6 +234,27 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
 
     public void Dispose() => Stepped.Dispose();
 
+    private static void Copy(IDisk source, string from, SimulatedDisk disk, string to)
+    {
+        if (source.DirectoryExists(from))
+        {
+            disk.CreateDirectory(to);
+            foreach (string name in source.List(from))
+                Copy(source, Path.Combine(from, name), disk, Path.Combine(to, name));
+        }
+        else
+        {
+            using IFile original = source.Open(from, FileAccessMode.Read);
+            byte[] bytes = new byte[from.EndsWith(".wal", StringComparison.Ordinal) ? 4096 : original.Length];
+            Assert.Equal(bytes.Length, original.Read(0, bytes));
+            using IFile file = disk.Open(to, FileAccessMode.Create);
+            file.Write(0, bytes);
+            file.Sync();
+        }
+
+        disk.SyncDirectory(Path.GetDirectoryName(to)!);
+    }
+
     private long NowOf(SteppedMember member) =>
         (Clock.GetUtcNow() + ClockShifts.GetValueOrDefault(member.Id.Value)).ToUnixTimeMilliseconds();
 
@@ -246,6 +273,7 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
         foreach (SteppedMember member in Stepped.Members.ToList())
             Stepped.Kill(member.Id.Value);
         Stepped.Network.Heal();
+        _lostMember = null;
     }
 
     private void Mark()

@@ -10,7 +10,7 @@ namespace Kv.Node.Tests.Archives;
 /// <summary>A real standby on a simulated disk. It may only list and read the world's bucket.</summary>
 internal sealed class SteppedStandby(ArchiveWorld world, int seed = 1) : IDisposable
 {
-    private const string Data = "/volume/data";
+    public const string Data = "/volume/data";
 
     private StandbyDirectory? _directory;
     private StandbyFollower? _follower;
@@ -77,14 +77,15 @@ internal sealed class SteppedStandby(ArchiveWorld world, int seed = 1) : IDispos
         Disk.CrashAtOperation = null;
     }
 
-    public async Task PromoteAsync(string? seal, string wal = "")
+    /// <returns>What the promotion reports.</returns>
+    public async Task<string> PromoteAsync(string? seal, string wal = "")
     {
         const string Url = "http://127.0.0.9:2380";
         var options = new RestoreOptions
         {
             Name = "m",
             Members = RestoreOptions.ReadMembers($"m={Url}", "m", Url),
-            Token = "promoted",
+            Token = $"promoted-{seed}",
             DataDirectory = Data,
             WalDirectory = wal,
             Log = new(SegmentBytes: 64 << 10),
@@ -94,7 +95,8 @@ internal sealed class SteppedStandby(ArchiveWorld world, int seed = 1) : IDispos
         Stop();
         _directory = new StandbyDirectory(Disk, Data);
         await _directory.LockAsync(TextWriter.Null, TestContext.Current.CancellationToken);
-        new StandbyPromotion(Disk, _directory, _ => long.MaxValue).Run(options, seal);
+        var promotion = new StandbyPromotion(Disk, _directory, _ => long.MaxValue) { Clock = world.Cluster.Clock };
+        return promotion.Run(options, seal);
     }
 
     public void MustNotStartEmpty()

@@ -17,10 +17,10 @@ public sealed record TimelineStatus(
 /// down. Listings cost money, so it reads the archive again only after retention or a change of the timeline.</summary>
 public sealed class TimelineList(ArchiveFolder folder)
 {
-    private const int CountMax = 16;
+    internal const int CountMax = 16;
 
     /// <summary>With 16 recipients each, the status still fits the 32 KiB that earlier operators accept.</summary>
-    private const int KeyPeriodsMax = 24;
+    internal const int KeyPeriodsMax = 24;
 
     private volatile IReadOnlyList<TimelineStatus>? _listed;
     private volatile IReadOnlyList<KeyPeriod> _keys = [];
