@@ -74,7 +74,7 @@ public sealed class MarkCommandTests : IDisposable
 
         (string stranger, string own) = (recipients[0], recipients[1]);
         var blank = new ReplacementMark(SealedFile.Version, "a") { ReplacedBy = Successor, Revision = 7 };
-        ReplacementMark signed = blank.Sign(Formats, identities);
+        ReplacementMark signed = blank.Sign(Formats, identities, Url);
 
         Assert.All(recipients[1..], each => Assert.True(signed.Stops($"{stranger},{each}", Formats)));
         Assert.True(signed.Stops(own.ToUpperInvariant(), Formats));
@@ -105,8 +105,8 @@ public sealed class MarkCommandTests : IDisposable
         var link = new TimelineRecord(SealedFile.Version, 1, "00000001-0123abcd", "a", Owner, null, default, default);
         var mark = new ReplacementMark(SealedFile.Version, "a") { ReplacedBy = Successor, Owner = signedOwner };
         await folder.CreateAsync(folder.TimelineKey(1), link, Token);
-        await folder.CreateAsync(
-            folder.ReplacedKey("a"), mark.Sign(Formats, await File.ReadAllTextAsync(_folder["key"], Token)), Token);
+        string identity = await File.ReadAllTextAsync(_folder["key"], Token);
+        await folder.CreateAsync(folder.ReplacedKey("a"), mark.Sign(Formats, identity, folder.Url), Token);
         var options = new ArchiverOptions { ClusterId = "c", Owner = Owner, Recipients = recipient, Formats = Formats };
         var watcher = new MarkWatcher(folder, options);
 

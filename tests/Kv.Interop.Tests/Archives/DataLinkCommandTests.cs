@@ -1,0 +1,117 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Kv.Backup;
+using Kv.Interop.Tests.Processes;
+using Kv.Testing;
+using static Kv.Interop.Tests.Snapshots.Stores.BackupTool;
+
+namespace Kv.Interop.Tests.Archives;
+
+/// <summary>Follows the link to a cluster's origin through the real programs: from a restore or a promotion into the
+/// data directory, from the member to the archiver, and into the commands that read the past.</summary>
+public sealed class DataLinkCommandTests : IDisposable
+{
+    private readonly TempDirectory _folder = new();
+
+    private string East => $"file://{_folder["east"]}";
+
+    private string West => $"file://{_folder["west"]}";
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task A_reinstalled_cluster_records_its_restore_and_obeys_a_signed_mark_of_its_earlier_life()
+    {
+        string recipient = $"--recipient={await CreateKeyAsync(_folder["key"])}";
+        string[] read = [$"--from={East}", $"--identity={_folder["key"]}"];
+        string firstId;
+        await using (NodeProcess first = await NodeProcess.StartAsync(NodeProgram.Ours, new(_folder["first"])))
+        await using (ArchiverProcess archiver = StartArchiver(first, East, "--owner=first", recipient))
+        {
+            firstId = (string)(await archiver.UntilAsync(revision: 1))["clusterId"]!;
+            await CtlAsync(first, "put a kept");
+            await archiver.UntilAsync(revision: 2);
+        }
+
+        var settings = new NodeSettings(_folder["second"]);
+        (await ArchiveAsync(["restore", .. read, .. MemberFlags(settings)])).MustSucceed();
+        await using NodeProcess second = await NodeProcess.StartAsync(NodeProgram.Ours, settings);
+        await using ArchiverProcess later = StartArchiver(second, East, "--owner=second", recipient);
+        string secondId = (string)(await later.UntilAsync(revision: 2))["clusterId"]!;
+
+        using var store = new VolumeStore();
+        var folder = new ArchiveFolder(store, $"{_folder["east"][1..]}/");
+        DataLink? link = (await folder.TryReadAsync<TimelineRecord>(folder.TimelineKey(2), Token))?.Header.Continues;
+        Assert.Equal(new DataLink(LinkKind.Restore, firstId) { Url = folder.Url, Timeline = 1, Revision = 2 }, link);
+
+        string[] mark = ["mark-replaced", .. read, $"--cluster-id={firstId}", "--replaced-by=b0b"];
+        Assert.True(Json(await ArchiveAsync(mark)).GetProperty("stops").GetBoolean());
+        Assert.True(File.Exists(_folder[$"east/replaced/{secondId}"]));
+        await later.UntilAsync(status => (string?)status["replacedBy"] == "b0b");
+    }
+
+    [Fact]
+    public async Task A_promoted_cluster_undoes_and_lists_changes_from_before_the_promotion()
+    {
+        var settings = new NodeSettings(_folder["standby"]);
+        string sourceId = await LeaveStandbyBehindAsync(settings.DataDirectory);
+        string[] promote = ["promote", "--force", "--bump-revision=1000", "--mark-compacted"];
+        (await ArchiveAsync([.. promote, .. MemberFlags(settings)])).MustSucceed();
+        await using NodeProcess promoted = await NodeProcess.StartAsync(NodeProgram.Ours, settings);
+        await using ArchiverProcess archiver = StartArchiver(promoted, West);
+        JsonNode link = (await archiver.UntilAsync(status => status["promotion"] is not null))["promotion"]!;
+        var earlier = new EarlierCluster((string?)link["clusterId"], (long?)link["revision"]);
+        Assert.Equal(new EarlierCluster(sourceId, Revision: 3), earlier);
+
+        string[] undo = ["undo", $"--endpoints={promoted.Url}", "--prefix=a", "--before-deletion-of=a"];
+        MustFail(await ArchiveAsync([.. undo, $"--from={West}"]), "no deletion of the key");
+        string listed = (await ArchiveAsync([.. undo, $"--from={East}"], earlier)).MustSucceed().Output;
+        string apply = listed.Trim().Split(' ')[^1];
+        (await ArchiveAsync([.. undo, $"--from={East}", apply], earlier)).MustSucceed();
+        Assert.Equal("a\nkept\n", await CtlAsync(promoted, "get a"));
+
+        JsonElement history = Json(await ArchiveAsync(["history", $"--from={East}", "--of=a", "-w=json"], earlier));
+        Assert.Equal([2, 3], history.EnumerateArray().Select(row => row.GetProperty("revision").GetInt64()).Order());
+    }
+
+    public void Dispose() => _folder.Dispose();
+
+    private static ArchiverProcess StartArchiver(NodeProcess node, string url, params string[] flags) =>
+        new([$"--endpoints={node.Url}", $"--to={url}", .. flags]);
+
+    private static string[] MemberFlags(NodeSettings settings) =>
+    [
+        $"--data-dir={settings.DataDirectory}", "--name=m1", $"--initial-cluster=m1={settings.PeerUrl}",
+        $"--initial-advertise-peer-urls={settings.PeerUrl}",
+    ];
+
+    private static Task<ProgramRun> ArchiveAsync(string[] words, EarlierCluster? earlier = null)
+    {
+        Dictionary<string, string> variables = new() { [EarlierCluster.Variable] = $"{earlier}" };
+        return ProgramRun.StartAsync(NodeProgram.Ours.File, ["archive", .. words], environment: variables);
+    }
+
+    private static async Task<string> CtlAsync(NodeProcess node, string line)
+    {
+        string[] etcdctl = ["etcdctl", $"--endpoints={node.Url}", "--command-timeout=30s", "--dial-timeout=30s"];
+        return (await NodeProgram.Ours.RunAsync([.. etcdctl, .. line.Split(' ')])).MustSucceed().Output;
+    }
+
+    /// <summary>The source puts and deletes a key twice, and the standby gets only the first two of those changes.
+    /// </summary>
+    /// <returns>The source's ID.</returns>
+    private async Task<string> LeaveStandbyBehindAsync(string dataDirectory)
+    {
+        await using NodeProcess source = await NodeProcess.StartAsync(NodeProgram.Ours, new(_folder["source"]));
+        await using ArchiverProcess archiver = StartArchiver(source, East);
+        await archiver.UntilAsync(revision: 1);
+        await using var standby = new ArchiverProcess([$"--from={East}", $"--data-dir={dataDirectory}"], follows: true);
+        await CtlAsync(source, "put a kept");
+        await CtlAsync(source, "del a");
+        await standby.UntilAsync(status => (long?)status["revision"] == 3);
+        await standby.MustStopCleanlyAsync();
+        await CtlAsync(source, "put a lost");
+        await CtlAsync(source, "del a");
+        return (string)(await archiver.UntilAsync(revision: 5))["clusterId"]!;
+    }
+}
