@@ -69,8 +69,10 @@ public sealed class LaterLifeTests
         Site east = await PromoteBackAsync(group);
         var brief = TimeSpan.FromSeconds(20);
         east.World.Options = east.World.Options with { KeepFor = brief, BaseInterval = brief };
-        await group.RestoreTimelineAsync(east, timeline: 1);
+        await east.RestoreAsync(FirstTimeline);
 
+        // The restore of a snapshot knows nothing of promotions, so the archiver must add them to the link.
+        east.World.Cluster.Origin = (DataLink.TryParse(east.World.Cluster.Origin)! with { TakenOver = null }).ToJson();
         await group.PassAsync(seconds: 600);
         Assert.DoesNotContain(east.World.Folder.TimelineKey(2), east.World.Store.Keys);
         await east.RestartArchiverAsync();
