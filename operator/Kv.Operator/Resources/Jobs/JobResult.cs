@@ -190,7 +190,12 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
         if (pod.Status is { Phase: "Failed", Message.Length: > 0 })
             return $"its pod was stopped ({pod.Status.Reason}): {pod.Status.Message}";
         if (state?.Terminated?.Reason == "OOMKilled")
-            return "its container ran out of memory (OOMKilled). Raise the memory limit in the snapshot's resources";
+        {
+            return "its container ran out of memory (OOMKilled). Set a higher memory limit in the KvCluster's " +
+                "spec.snapshots.resources, which applies to restores and other backup Jobs too. For a snapshot, " +
+                "spec.upgrade.resources or the KvSnapshot's own spec.resources may override that field";
+        }
+
         if (ParseMessage(state?.Terminated?.Message)?.Error is { } error)
             return error;
         if (state?.Terminated is { ExitCode: not 0 } ended)
