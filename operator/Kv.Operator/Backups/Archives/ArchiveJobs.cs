@@ -102,7 +102,9 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
 
         if (JobResult.Parse<Moment>(outcome.Output) is not { } reached)
         {
-            string progress = outcome.Delay is { } why ? $"The trial restore waits: {why}" : "A trial restore runs.";
+            string progress = outcome.Delay is { } why
+                ? $"The trial restore waits: {why}"
+                : "A trial restore is running.";
             FolderStep waiting = last.Outcome == TrialOutcome.None
                 ? Report(layout, "Unknown", "Checking", progress)
                 : new FolderStep(last.Condition);
@@ -110,7 +112,7 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
         }
 
         (status.TriedAt, status.VerifiedAt, status.VerifiedTimeline) = (now, now, reached.Timeline);
-        string result = $"A trial restore had the cluster's hash at revision {reached.Revision}.";
+        string result = $"A trial restore produced the same data as the cluster at revision {reached.Revision}.";
         return Report(layout, "True", "HashMatches", result) with { Finished = outcome.Job };
     }
 

@@ -31,7 +31,8 @@ public sealed class ArchiveReconciler(
     public const string ConditionType = ConditionTypes.ArchiveReady;
 
     private const string Restorable = "The cluster can be restored to any moment that status.archive shows.";
-    private const string PredecessorContinues = "goes on with the old settings, and the old retention.";
+    private const string PredecessorContinues =
+        "is the previous archiver, and keeps running with the old settings and the old retention.";
     private const int TimelinesMax = 16;
 
     private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(10);
@@ -407,16 +408,25 @@ public sealed class ArchiveReconciler(
         return report switch
         {
             { Until: null, Problem: { } cause } => NotReady(Reasons.Behind, $"The archiver reports: {cause}"),
-            { Until: null } => NotReady(Reasons.Starting, "The archiver reads the archive, or takes a snapshot."),
+            { Until: null } => NotReady(
+                Reasons.Starting,
+                "The archiver is starting: it is reading the existing archive, or taking a snapshot."),
             null when until is null => NotReady(Reasons.Starting, "The archiver has not answered on port 2381."),
-            null when !isRecent => NotReady(Reasons.Behind, "The archiver does not answer on port 2381."),
+            null when !isRecent => NotReady(
+                Reasons.Behind,
+                "The archiver does not answer on port 2381. Check its pod's log, and the NetworkPolicies."),
             { } when report.ClusterId != cluster.Status?.ClusterId =>
                 NotReady(Reasons.Starting, "The cluster is being restored."),
             { Problem: { } cause } when !isRecent => NotReady(Reasons.Behind, $"The archiver reports: {cause}"),
             { ClockProblem: { } cause } => NotReady("ClocksDiffer", $"Correct the clocks: {cause}."),
             { } when until > clock.GetUtcNow().UtcDateTime + UsualReportInterval =>
-                NotReady("ClocksDiffer", "That is in the future by the operator's clock."),
-            { } when !isRecent => NotReady(Reasons.Behind, "The archiver is catching up, or waits for an answer."),
+                NotReady(
+                    "ClocksDiffer",
+                    "That time is in the future by the operator's clock. Correct the clocks of the Kubernetes nodes."),
+            { } when !isRecent => NotReady(
+                Reasons.Behind,
+                "The archiver is catching up, or is waiting for a member or the destination to answer. If this " +
+                "lasts, read the log of the archiver's pod."),
             { UpkeepProblem: { } cause } =>
                 Assessment.False("UpkeepFailing", $"The log is archived, but snapshots or retention fail: {cause}"),
             { Problem: { } cause } => Assessment.True(Reasons.Archiving, $"{Restorable} The archiver reports: {cause}"),
@@ -432,8 +442,8 @@ public sealed class ArchiveReconciler(
         if (status.GapEndedAt != before?.GapEndedAt)
         {
             events.Publish(cluster, isWarning: true, "ArchiveGap",
-                $"Some log was never archived, or the cluster has lost its data. " +
-                $"Timeline {status.Timeline} begins at {status.GapEndedAt:u}.");
+                "The archive has a gap, because some writes were never archived or the cluster has lost its data. " +
+                $"Moments in the gap cannot be restored. Timeline {status.Timeline} begins at {status.GapEndedAt:u}.");
         }
         else if (before is not null && HasLostItsBeginning(before, status, cluster.Spec.Archive?.KeepFor))
         {

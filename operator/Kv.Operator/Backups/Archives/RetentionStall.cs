@@ -19,7 +19,8 @@ public sealed record RetentionStall(string? Cause, string? File, DateTime? Locke
         ("Hold", _) => $"The bucket has a hold on {File}. Lift the hold once it is no longer needed.",
         ("LongLock", { } until) => $"The bucket locks {File} until {until:u}. Check the bucket's retention period.",
         ("LongLock", null) => $"The bucket still locks {File}. Check the bucket's retention period and its holds.",
-        ("DamagedBase", _) => $"The base {File} is damaged, so the files before it are kept. Check the storage.",
+        ("DamagedBase", _) =>
+            $"The base snapshot {File} is damaged, so the files before it are kept. Check the storage.",
         _ => "Read the log of the archiver's pod.",
     };
 }

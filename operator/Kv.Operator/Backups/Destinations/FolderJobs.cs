@@ -84,7 +84,9 @@ internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
         {
             Job = job,
             Failure = isUnknownCommand
-                ? Assessment.Problem(FolderOutcome.ImageTooOld, "The members' image may be too old for this.")
+                ? Assessment.Problem(
+                    FolderOutcome.ImageTooOld,
+                    "The Job failed, and the members' image may be too old to have its command. Upgrade the cluster.")
                 : Assessment.Problem("JobFailed", cause),
         };
     }

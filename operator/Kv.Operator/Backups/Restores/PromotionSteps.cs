@@ -23,7 +23,8 @@ internal static class PromotionSteps
     public const string ArchiveUntried = Reasons.ArchiveUntried;
 
     public const string CanBePromoted = "The standby can be promoted.";
-    public const string TrialsBegin = "The site is tried again for the switchover. The source does not change yet.";
+    public const string TrialsBegin =
+        "The operator checks again whether this site is ready for the switchover. The source does not change yet.";
 
     private const string NotReady = "The standby is not ready for a switchover.";
 
@@ -56,7 +57,11 @@ internal static class PromotionSteps
         if (state.Promotability != Promotability.Ready && !MayAwaitTrials(context))
             return $"{NotReady} {state.PromotabilityMessage}";
         if (standby.SourceRelease is null)
-            return "A source before release 10.4.0 cannot be sealed. Upgrade it first.";
+        {
+            return "A switchover must stop the source's writes with a seal, but a source before release 10.4.0 " +
+                "cannot be sealed. Upgrade the source first.";
+        }
+
         return context.Restore.Spec.NewRevision is null
             ? null
             : "A switchover keeps the revision. Remove spec.newRevision.";
@@ -133,7 +138,8 @@ internal static class PromotionSteps
             return null;
         if (context.Layout.Cluster.Status.Standby?.Seal != seal)
         {
-            return $"Waiting for the source's seal, which it sets for the annotation {Names.Seal}=" +
+            return "Waiting for the source's seal, which stops its writes. The source sets the seal once its " +
+                $"KvCluster has the annotation {Names.Seal}=" +
                 $"{context.Restore.Status.Plan!.SealRequest}. {StateOf(context).FollowingMessage}";
         }
 
@@ -167,8 +173,8 @@ internal static class PromotionSteps
             Warnings = [StateOf(context).Reservations],
             Next =
             [
-                $"{start}Clients must then move to it. Their leases wait {layout.LeaseWaitSeconds} s for them " +
-                "(spec.standby.leaseWaitSeconds).",
+                $"{start}Clients must then move to the promoted cluster. Their leases wait " +
+                $"{layout.LeaseWaitSeconds} s for them to reconnect (spec.standby.leaseWaitSeconds).",
             ],
         };
     }
@@ -188,7 +194,7 @@ internal static class PromotionSteps
                 Warnings = [state.IsFollowing ? null : state.FollowingMessage, state.Reservations],
                 Next =
                 [
-                    "This cluster stops following the source for good, so use a second standby.",
+                    "This cluster stops following the source for good, so use a second standby for the drill.",
                     "Keep the source's clients away from this cluster.",
                 ],
             };

@@ -93,7 +93,7 @@ internal sealed class RecoverAnnotation(IKubernetesClient client, ISnapshotEvent
             status.Handled = [.. (status.Handled ?? []).TakeLast(HandledMax - 1), request.Hash];
         if (status.Problem is { } problem)
         {
-            status.Problem = $"{problem} This value does not work again.";
+            status.Problem = $"{problem} The operator will not act on this value of the annotation again.";
             return;
         }
 

@@ -32,7 +32,11 @@ internal static class RestoreAdmission
         TimeSpan age = (context.View.Now - RecordConverter.ToTime(context.Restore.Status.StartedAt)) ?? TimeSpan.Zero;
         string? awaited = Awaited(context, earlier, age);
         if (age.Duration() >= PendingMax)
-            return new RestoreStep(RestorePhase.Expired, $"It has waited too long for {awaited ?? "the operator"}.");
+        {
+            return new RestoreStep(
+                RestorePhase.Expired, $"The restore waited too long for {awaited ?? "the operator"}.");
+        }
+
         return awaited is null ? null : new RestoreStep(RestorePhase.Pending, $"Waiting for {awaited}.");
     }
 
@@ -84,7 +88,8 @@ internal static class RestoreAdmission
         // Others are the members that the operator does not manage, such as those of an etcd cluster that is being
         // adopted.
         return view.Others.Any() && view.Quorum.Holds
-            ? "etcd members belong to the cluster, and would go on serving the old data. Finish the adoption first."
+            ? "The cluster still has etcd members, which would go on serving the old data after the restore. Finish " +
+              "the adoption first."
             : null;
     }
 

@@ -16,7 +16,7 @@ internal static class RestorePlans
         "The members' image cannot raise the revision, so it may go back. Restart all clients afterwards.";
 
     private const string MayKeepRevision =
-        "If the members' image is older than KvRestore, the revision may go back. Then restart all clients.";
+        "If the members' image is too old to raise the revision, the revision may go back. Then restart all clients.";
 
     private const string SecondWriter =
         "This cluster is a standby, or has been replaced. If the other site serves, the restore makes a second " +

@@ -212,7 +212,7 @@ public sealed class RestoreReconciler(
         if (context.From.Standby is not null && RestoreReader.IsConfirmed(restore) && !context.View.Desired.IsPaused)
             return PromotionSteps.Commit(context);
         string awaited = RestoreChecks.Awaited(context.View, observed.Recovery.Source, observed.NeedsQuorumLoss) ??
-            "the cluster to begin";
+            "the operator to begin the restore";
         return new RestoreStep(RestorePhase.AwaitingConfirmation, restore.Spec.Confirm switch
         {
             null => RestorePlans.InstructionOf(plan),
@@ -245,7 +245,10 @@ public sealed class RestoreReconciler(
         if (record.LastRecovery is not { } last || last.RestoreUid != restore.Uid())
         {
             return restore.Status.Phase == RestorePhase.Switching
-                ? new RestoreStep(RestorePhase.Failed, "Another restore replaced it, or the cluster lost its status.")
+                ? new RestoreStep(
+                    RestorePhase.Failed,
+                    "This restore did not finish, because another restore replaced it or the KvCluster lost its " +
+                    "status. Check the KvCluster's status before you restore again.")
                 : null;
         }
 

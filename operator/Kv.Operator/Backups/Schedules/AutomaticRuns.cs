@@ -46,8 +46,9 @@ internal sealed class AutomaticRuns(IKubernetesClient client, ISnapshotEvents ev
         foreach (string label in unearned)
             changed.Metadata.Labels.Remove(label);
         await client.PatchAsync(snapshot, changed, token);
-        string text = $"Removed the label {string.Join(" and ", unearned)} from the KvSnapshot {snapshot.Name()}, " +
-            "because the cluster has not asked for it. Retention neither counts nor deletes a manual snapshot.";
+        string text =
+            $"Removed the label {string.Join(" and ", unearned)} from the KvSnapshot {snapshot.Name()}, because the " +
+            "cluster has not asked for that snapshot. Retention neither counts nor deletes a manual snapshot.";
         events.Publish(cluster, isWarning: true, Reason, text);
         return true;
     }

@@ -107,7 +107,7 @@ public static class UpgradeSnapshots
         // problem is an image that cannot be pulled, the message has the kubelet's reason in parentheses.
         bool isWaiting = snapshot.Status is { Phase: SnapshotReport.Pending } or { JobProblem: not null };
         bool hasProblem = (isOver && !isVerified) || isWaiting;
-        string problem = hasProblem ? snapshot.Status?.Message ?? "It is being deleted." : "";
+        string problem = hasProblem ? snapshot.Status?.Message ?? "The KvSnapshot is being deleted." : "";
         return new ObservedUpgradeSnapshot(isOurs)
         {
             Uid = snapshot.Uid(),
