@@ -155,7 +155,7 @@ public sealed class AuthReconciler(
             return WhileWaiting;
 
         MemberEndpoint member = clusters.VoterOf(layout.Cluster) ?? throw new UserProblemException(
-            UserStatus.Pending, $"No member of the cluster {layout.Name} serves the operator yet.");
+            UserStatus.Pending, $"No voting member of the cluster {layout.Name} answers the operator yet.");
         OwnUsers? own = layout.IsAuthManaged
             ? await OwnUsers.ReadAsync(client, layout, member.Login, cancellationToken)
             : null;
@@ -265,7 +265,13 @@ public sealed class AuthReconciler(
             return new UserIssuer(null, trusted);
         V1Secret? secret = await client.GetAsync<V1Secret>(layout.AuthoritySecret, layout.Namespace, cancellationToken);
         if (secret?.GetAnnotation(Names.ClusterUid) != layout.Uid)
-            throw new UserProblemException(UserStatus.Pending, $"The cluster {layout.Name} has no CA at present.");
+        {
+            throw new UserProblemException(
+                UserStatus.Pending,
+                $"The CA Secret {layout.AuthoritySecret} is missing, or does not belong to the cluster " +
+                $"{layout.Name}. Check the KvCluster's status.");
+        }
+
         AuthorityState authority = AuthoritySecretFormat.Read(secret);
         return new UserIssuer(authority, authority.Bundle());
     }

@@ -26,7 +26,9 @@ internal sealed record OwnUsers((string User, string Password) Operator, (string
         if (jobs.User == own.User && jobs.Password != own.Password)
         {
             throw new UserProblemException(
-                "InvalidSpec", $"The Secret {jobsSecret.Name} names the operator's user, but with another password.");
+                "InvalidSpec",
+                $"The Secret {jobsSecret.Name} names the operator's user, but with another password. Put the " +
+                "operator's password in that Secret, or name another user there.");
         }
 
         return new OwnUsers(own, jobs);

@@ -93,7 +93,11 @@ internal sealed class StandbyUsers(
         // sites share a CA, the certificate also works at the source, where that name may belong to another user.
         var secret = new UserSecret(client, layout, user);
         if (secret.MayNameUser && !matchesSource)
-            return "The cluster is a standby. The Secret is written once its KvUsers are known to be the source's.";
+        {
+            return "The cluster is a standby. The operator writes this KvUser's Secret once it knows that the " +
+                "standby and its source have the same KvUsers.";
+        }
+
         await secret.KeepAsync(Issuer, clock.GetUtcNow(), token);
         return $"The credentials are in the Secret {UserSecret.NameOf(user)}. They work once the standby is promoted.";
     }

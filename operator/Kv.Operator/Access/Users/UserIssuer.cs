@@ -26,8 +26,8 @@ internal sealed record UserIssuer(AuthorityState? Authority, string? Bundle)
         {
             throw new UserProblemException(
                 "NoAuthority",
-                "The cluster requires client certificates from an issuer other than the operator, which therefore " +
-                "cannot issue one. Use spec.tls.client.users of the cluster.");
+                "The operator cannot issue a certificate for this KvUser, because the cluster requires client " +
+                "certificates from another issuer. Use spec.tls.client.users of the cluster.");
         }
 
         if (held is { IsPair: true })
