@@ -71,8 +71,10 @@ internal sealed class StandbyMover(IKubernetesClient client, ISnapshotEvents eve
         return step switch
         {
             VolumeStep.Add => AddAsync(layout, view, volumes[0], token),
-            VolumeStep.Return => DeleteAsync(layout, volumes[0], "The earlier one has more, and is back.", token),
-            VolumeStep.DropPrevious => DeleteAsync(layout, volumes[1], "The new one has all that it had.", token),
+            VolumeStep.Return => DeleteAsync(
+                layout, volumes[0], "The standby's earlier volume is available again, and has more data.", token),
+            VolumeStep.DropPrevious => DeleteAsync(
+                layout, volumes[1], "The standby's new volume has caught up with it.", token),
             _ => Task.CompletedTask,
         };
     }
@@ -124,7 +126,7 @@ internal sealed class StandbyMover(IKubernetesClient client, ISnapshotEvents eve
 
         string until = StandbyPosition.Parse(old.StandbyNote) is null
             ? $"you delete the claim {ClusterLayout.VolumeNameOf(old.Member)}, because its content is not known"
-            : "the new one has all that it had";
+            : "the new volume has caught up with it";
         string text = $"The node with the volume of {old.Member} is down. The standby starts over on a new volume, " +
             $"and keeps the old one until {until}.";
         events.Publish(layout.Cluster, isWarning: true, EventReason, text);

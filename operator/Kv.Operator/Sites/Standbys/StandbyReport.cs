@@ -61,7 +61,9 @@ internal static class StandbyReport
     /// the log backup of its source, the cluster at the other site.</summary>
     private static string Describe(ClusterLayout layout, StandbyStatus report) => report.State switch
     {
-        StandbyState.Starting => "The standby fetches a base, or waits for the log after it.",
+        StandbyState.Starting =>
+            "The standby is fetching a base snapshot from the source's archive, or waiting for the log that follows " +
+            "the snapshot.",
         StandbyState.CatchingUp => "The standby replays older parts of the log.",
         StandbyState.Replaying => "The standby replays the source's writes.",
         StandbyState.SourceIdle => "The source reports that it has no new writes.",
