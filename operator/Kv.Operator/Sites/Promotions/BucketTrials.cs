@@ -85,7 +85,11 @@ internal sealed class BucketTrials(IKubernetesClient client, TimeProvider clock)
         if (outcome.Output is null)
             return "A Job tries whether the source's archive can be marked.";
         if (!SourceNotice.Stops(outcome.Output))
-            return $"The Secret {StandbyPod.IdentityOf(layout)} has no key with which to sign the mark. {Consequence}";
+        {
+            return $"The Secret {StandbyPod.IdentityOf(layout)} has no key with which to sign the mark that tells " +
+                $"the source that it was replaced. {Consequence}";
+        }
+
         await RecordPassAndDeleteJobAsync(record, outcome, token);
         return null;
     }

@@ -82,8 +82,9 @@ internal sealed class MemberTrial(IKubernetesClient client, TimeProvider clock)
     }
 
     private static string Describe(string pod, string? cause) =>
-        $"The pod {pod} tries a member's place, images, volumes and variables, and has not started: " +
-        $"{cause?.TrimEnd('.') ?? "if that lasts, read its events"}. To do without it, set the annotation {Skip}=true.";
+        $"The pod {pod} tests whether a member could start at this site, and has not started: " +
+        $"{cause?.TrimEnd('.') ?? "if that lasts, read its events"}. To skip this test, set the annotation " +
+        $"{Skip}=true on the KvCluster.";
 
     /// <summary>Creates the missing trial pods, which are stand-ins that test whether a standby site could start its
     /// future members.</summary>

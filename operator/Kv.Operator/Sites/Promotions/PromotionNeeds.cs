@@ -33,7 +33,9 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
         {
             return problems is [var only]
                 ? only
-                : Assessment.Unknown(Reasons.Starting, "It is not known what a promotion would lack.");
+                : Assessment.Unknown(
+                    Reasons.Starting,
+                    "The standby's pod has not reported, so the operator cannot tell whether it can be promoted.");
         }
 
         problems.AddRange(ProblemsInReport(layout, view, standby.Data));
@@ -72,15 +74,24 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
         if (SourceFates.FindOutdatedData(data) is { } outdated)
             yield return outdated;
         if (data.Revision is null || data.State is StandbyState.VolumeDamaged or StandbyState.HashMismatch)
-            yield return Assessment.Problem(Reasons.NoData, "The standby has no sound data.");
+        {
+            yield return Assessment.Problem(
+                Reasons.NoData, "The standby has no data yet, or its data is damaged or differs from the source's.");
+        }
+
         if (layout.Cluster.Status.Phase != nameof(ProgressReason.Standby))
             yield return Assessment.Problem(Reasons.NotAllowed, layout.Cluster.Status.Message ?? "");
         if (view.Desired.IsHibernated)
-            yield return Assessment.Problem(Reasons.NotAllowed, "spec.hibernated would stop the promoted cluster.");
+        {
+            yield return Assessment.Problem(
+                Reasons.NotAllowed, "spec.hibernated would stop the promoted cluster. Set it to false.");
+        }
+
         if (data.LacksRoom || data.DbSize >= layout.QuotaBytes)
         {
             yield return Assessment.Problem(
-                "NoSpace", "The data leaves no room. Raise spec.storage.size or spec.storage.quota.");
+                "NoSpace",
+                "The data leaves no room for further writes. Raise spec.storage.size or spec.storage.quota.");
         }
 
         bool isEncrypted = data.IsEncrypted ?? layout.Spec.Standby?.Destination.Encryption is not null;
@@ -148,8 +159,9 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
         if (standby.Data.Rights is null)
         {
             warnings.Add(
-                "The standby's image is older than 10.5.0. So it takes writes on one volume, leases do not wait for " +
-                "their clients, and the source does not stop by itself.");
+                "The standby's image is older than 10.5.0. So after a promotion, the cluster takes writes while only " +
+                "one volume has the data, leases do not wait for their clients, and the source does not stop by " +
+                "itself. Upgrade the standby.");
         }
         else if (await new BucketTrials(client, clock).TryNoticeAsync(layout, standby, token) is { } noticeWarning)
         {
@@ -165,7 +177,7 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
     private async Task<string?> FindBackupGapAsync(ClusterLayout layout, CancellationToken token)
     {
         if (layout.ArchiveDestination is not { } archive)
-            return "Without spec.archive, no standby can follow this cluster.";
+            return "Without spec.archive, no standby can follow this cluster after its promotion.";
 
         bool IsAtSource(SnapshotDestination? own) => own is not null && layout.Spec.Standby is { } spec &&
             StoreAccess.Of(own).IsSameStore(StoreAccess.Of(spec.Destination));
@@ -184,7 +196,11 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
     private async Task<string?> FindLoginProblemAsync(ClusterLayout layout, bool hasAuth, CancellationToken token)
     {
         if (hasAuth && layout.Spec.Auth?.Enabled == false)
-            return "The source has authentication, which spec.auth.enabled would turn off.";
+        {
+            return "The source has authentication, which spec.auth.enabled would turn off after a promotion. Set " +
+                "spec.auth.enabled to true.";
+        }
+
         if (LoginSecret.OfOperator(layout) is { } login)
             return login.ProblemOf(await client.GetAsync<V1Secret>(login.Name, layout.Namespace, token));
         return hasAuth && layout.Spec.Tls?.Client?.OperatorUser is null && !layout.IsAuthManaged

@@ -65,14 +65,15 @@ internal static class SourceNotice
     /// </param>
     public static Assessment Assess(FolderOutcome outcome, string? sourceId, StoredNoticeAttempts? before)
     {
-        string marked = $"The archive of {sourceId} says that it was replaced.";
+        string marked = $"The archive of the source {sourceId} has a mark which says that the source was replaced.";
         return outcome switch
         {
             { Failure: { } failure } =>
                 Assessment.False(failure.Reason, $"The source's archive cannot be marked: {failure.Message}"),
             { Output: { } output } when Stops(output) => Assessment.True("Marked", marked),
             { Output: not null } =>
-                Assessment.True("Marked", $"{marked} This mark only warns, so hibernate the source."),
+                Assessment.True(
+                    "Marked", $"{marked} This mark only warns and does not stop the source, so hibernate the source."),
             _ when before?.Failure is { } lastFailure => lastFailure,
             _ => Assessment.Unknown("Marking", "A Job marks the source's archive."),
         };

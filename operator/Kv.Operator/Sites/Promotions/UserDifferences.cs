@@ -25,7 +25,7 @@ internal static class UserDifferences
         if (source.Rights is not { } sourceRights)
         {
             return source.KvUsers > users.Count
-                ? $"Apply the source's KvUsers ({source.KvUsers}) here, or they lose access."
+                ? $"Apply the source's KvUsers ({source.KvUsers}) here, or those users lose access after a promotion."
                 : null;
         }
 
@@ -35,8 +35,8 @@ internal static class UserDifferences
         string details = sourceRights.ByUser is { } there && localRights.ByUser is { } here
             ? Compare(there, here)
             : $" The source has {source.KvUsers}, and this site has {users.Count}.";
-        return $"The KvUsers differ from the source's.{details} Apply the same at both sites. One that the source " +
-            "has never created, because of a fault in its status there, counts as only here.";
+        return $"The KvUsers differ from the source's.{details} Apply the same KvUsers at both sites. A KvUser also " +
+            "counts as only here if the source could not create its user, so check the KvUser's status there.";
     }
 
     /// <summary>Returns a warning if a KvUser at a standby's site names a Secret in another namespace that belongs to
