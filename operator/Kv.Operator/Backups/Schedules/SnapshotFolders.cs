@@ -26,7 +26,8 @@ internal sealed class SnapshotFolders(IKubernetesClient client)
         if (StoredForeignBackups.Read(layout.Cluster).Result == ForeignSearch.Found)
             return separate;
 
-        // Earlier snapshots show that the subfolder was chosen, even if the cluster's status has been lost since.
+        // A cluster that has once put its snapshots into a subfolder named after its ID, to keep them apart from
+        // another cluster's, must go on doing so. Its earlier KvSnapshots show that, even if its status was lost.
         IList<V1KvSnapshot> scheduled = await client.ListAsync<V1KvSnapshot>(
             layout.Namespace, $"{SnapshotNames.ScheduleLabel}={name}", cancellationToken);
         if (scheduled.Any(each => HasUsedSubfolder(each, id)))
