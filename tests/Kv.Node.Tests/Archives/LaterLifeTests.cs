@@ -102,6 +102,22 @@ public sealed class LaterLifeTests
         MustNotBeReplaced(other);
     }
 
+    [Fact]
+    public async Task A_live_cluster_in_the_same_folder_is_not_offered_as_an_earlier_life()
+    {
+        await using var group = new SiteGroup();
+        Site older = await group.AddSourceAsync("shared");
+        Site newer = await group.AddAsync("newer", older.World.Store, folder: "shared");
+        await group.PassAsync();
+        Assert.Equal(older.ClusterId, newer.Status.EarlierLife?.ClusterId);
+
+        await group.PassAsync(seconds: 720);
+        await newer.RestartArchiverAsync();
+        await group.PassAsync();
+
+        Assert.Null(newer.Status.EarlierLife);
+    }
+
     /// <summary>An earlier release records no promotion, so the cluster without a link may have been promoted back.
     /// </summary>
     [Fact]

@@ -101,7 +101,8 @@ public sealed class DataHistory(ArchiveContents contents)
     /// </summary>
     /// <returns>Null if the data did not begin empty after another cluster, or if that is not known.</returns>
     public DataLink? EmptyStartOf(TimelineRecord timeline) => Walk(timeline, followsData: true)
-        .Select(each => each.Continues).FirstOrDefault(link => link?.Kind == LinkKind.Empty);
+        .FirstOrDefault(each => each.Continues is { Kind: LinkKind.Empty } link && !RunsBeside(link.ClusterId, each))
+        ?.Continues;
 
     /// <summary>Returns the link of the latest promotion in the place where a timeline's cluster serves.</summary>
     /// <returns>Null if there was no promotion, or if that is not known.</returns>
