@@ -35,7 +35,7 @@ internal sealed class SiteStormChecks(SiteGroup group, WriteLedger ledger, Rando
         }
     }
 
-    /// <summary>Each acknowledged write is in the serving site, or the administrator is told where it is.</summary>
+    /// <summary>Each acknowledged write is in the serving site, or a status or a command reports where it is.</summary>
     public async Task MustAccountForWritesAsync(Site serving)
     {
         ModelState present = ledger.PresentOf(serving);

@@ -29,7 +29,7 @@ internal sealed class WriteLedger
     private readonly List<ModelState> _states = [];
     private readonly Dictionary<string, Site> _homes = [];
 
-    /// <summary>The acknowledged writes whose loss nobody has asked for or been told of.</summary>
+    /// <summary>The acknowledged writes whose loss was neither requested nor reported.</summary>
     public HashSet<AcknowledgedWrite> Owed { get; } = [];
 
     public List<Moment> Moments { get; } = [];
