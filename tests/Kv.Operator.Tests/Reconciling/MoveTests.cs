@@ -163,7 +163,7 @@ public sealed class MoveTests
     }
 
     [Fact]
-    public async Task After_a_scale_up_the_delay_before_a_move_counts_from_the_third_voter()
+    public async Task A_scale_up_does_not_skip_the_delay_before_a_move()
     {
         using Harness harness = await PlacedAsync("a1", "b1");
         await WaitAsync(harness, hours: 1);

@@ -43,7 +43,8 @@ public static class Conditions
         SetAdopted(writer, context);
         SetHibernated(writer, context);
         SetDeletionProtected(writer, step.IsProtected);
-        SetFaultTolerant(writer, context, StoredFaultTolerance.Read(status));
+        if (FaultTolerance.Of(context, StoredFaultTolerance.Read(status)) is { } tolerance)
+            writer.Set(FaultTolerance.ConditionType, tolerance);
         if (LeaderPlace.Of(context, layout.Cluster.Spec.PreferredLeaderZones) is { } place)
             writer.Set(LeaderPlace.ConditionType, place);
         writer.Set(Exposure.ConditionType, exposure);
@@ -119,20 +120,6 @@ public static class Conditions
         return StatusReport.HibernationPhaseOf(context) is null ? Reasons.QuorumLost : Hibernated;
     }
 
-    /// <summary>Sets the condition FaultTolerant. Its transition time starts the delay before a member is moved, so it
-    /// must show when the voters began to share a node or zone. The time therefore starts anew even if the condition
-    /// was false already, because the cluster had too few members.</summary>
-    private static void SetFaultTolerant(Writer writer, PlanContext context, StoredFaultTolerance stored)
-    {
-        if (FaultTolerance.Of(context, stored) is not { } tolerance)
-            return;
-
-        if (FaultTolerance.IsCrowded(tolerance) && stored.AtRiskSince is null)
-            writer.SetAnew(FaultTolerance.ConditionType, tolerance);
-        else
-            writer.Set(FaultTolerance.ConditionType, tolerance);
-    }
-
     private static void SetHibernated(Writer writer, PlanContext context)
     {
         if (context.Observed.Record.Hibernation is { } sleep)
@@ -190,9 +177,5 @@ public static class Conditions
 
         public void Set(string type, Assessment assessment) =>
             Written.Add(StatusWriter.Condition(before, type, assessment, now.UtcDateTime, generation));
-
-        /// <summary>Sets a condition with the present time as its transition time.</summary>
-        public void SetAnew(string type, Assessment assessment) =>
-            Written.Add(StatusWriter.Condition(before: null, type, assessment, now.UtcDateTime, generation));
     }
 }

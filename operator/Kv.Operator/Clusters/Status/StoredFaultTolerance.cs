@@ -12,7 +12,7 @@ namespace Kv.Operator.Clusters.Status;
 internal sealed record StoredFaultTolerance(Assessment? Last, DateTimeOffset? AtRiskSince)
 {
     /// <summary>Reads from the condition FaultTolerant what the last reconcile pass has found about the spread of the
-    /// voters over nodes and zones, and since when too many voters have shared a node or zone.</summary>
+    /// voters over nodes and zones, and since when that condition has been false.</summary>
     public static StoredFaultTolerance Read(KvClusterStatus? status)
     {
         V1Condition? condition = StoredConditions.Find(status, FaultTolerance.ConditionType);
@@ -21,6 +21,6 @@ internal sealed record StoredFaultTolerance(Assessment? Last, DateTimeOffset? At
 
         var since = DateTime.SpecifyKind(condition.LastTransitionTime, DateTimeKind.Utc);
         var last = Assessment.Of(condition.Status == "True", condition.Reason ?? "", condition.Message ?? "");
-        return new StoredFaultTolerance(last, FaultTolerance.IsCrowded(last) ? new DateTimeOffset(since) : null);
+        return new StoredFaultTolerance(last, condition.Status == "False" ? new DateTimeOffset(since) : null);
     }
 }
