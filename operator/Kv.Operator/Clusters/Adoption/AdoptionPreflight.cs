@@ -107,7 +107,8 @@ internal sealed class AdoptionPreflight(IKubernetesClient client, ClusterLayout 
         if (layout.Spec.Auth?.Jwt is not { } jwt)
         {
             if (method is not null)
-                Mismatch($"etcd issues JWTs ({method}), which new members must accept. Name its key in spec.auth.jwt.");
+                Mismatch($"etcd issues JWTs ({method}), which new members must accept. " +
+                    "Name the Secret with etcd's signing key in spec.auth.jwt.");
             return;
         }
 
@@ -119,7 +120,8 @@ internal sealed class AdoptionPreflight(IKubernetesClient client, ClusterLayout 
         else if (method is not null && method != jwt.SignMethod)
             Mismatch($"etcd signs its tokens with {method}. Set spec.auth.jwt.signMethod to that.");
         else if (token is not null && !JwtCheck.MayHaveSigned(key, token))
-            Mismatch($"etcd signs its tokens with another key than {jwt.Key} in the Secret {jwt.SecretName}.");
+            Mismatch($"etcd signs its tokens with another key than {jwt.Key} in the Secret {jwt.SecretName}. " +
+                "Name the Secret with etcd's signing key in spec.auth.jwt.");
     }
 
     /// <summary>Notes a way in which the etcd cluster does not fit this KvCluster, unless the text is null.</summary>

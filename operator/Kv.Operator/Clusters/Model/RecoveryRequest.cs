@@ -109,7 +109,7 @@ public sealed record RecoveryRequest(string Text)
         if (From.Archive is not null)
         {
             return $"The recover annotation confirms {Confirmation}, but the cluster's ID is {clusterId ?? "unset"}. " +
-                "A restore changes the ID. If it is done, remove the annotation.";
+                "A restore changes the ID. If the restore has already happened, remove the annotation.";
         }
 
         return Confirmation.Length == 0

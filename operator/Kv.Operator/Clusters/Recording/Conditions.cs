@@ -133,7 +133,8 @@ public static class Conditions
     private static void SetDeletionProtected(Writer writer, bool? isEnforced)
     {
         const string Missing =
-            "The API server would delete this cluster. It needs Kubernetes 1.30 or later, and the admission " +
+            "The API server would not refuse to delete this cluster. " +
+            "spec.deletionProtection needs Kubernetes 1.30 or later, and the admission " +
             "policies of the operator's chart.";
         if (isEnforced == true)
             writer.Set(DeletionProtection.ConditionType, Assessment.True("Enforced", ""));

@@ -37,8 +37,9 @@ public static class LeaderPlace
         bool isLeaderTooOld = leader.Answer is { IsPreferred: null };
         bool areCandidatesTooOld = preferred.All(each => each.Answer?.IsPreferred is null);
         return isLeaderTooOld || areCandidatesTooOld
-            ? Not("OlderRelease", "priorities need kv-node 10.4.0 or later")
-            : Not("AwaitingHandover", "it has not handed over yet. If that lasts, its log gives the reason");
+            ? Not("OlderRelease", "spec.preferredLeaderZones needs kv-node 10.4.0 or later")
+            : Not("AwaitingHandover", "it has not handed over yet to a member in a preferred zone. " +
+                "If that lasts, its log gives the reason");
 
         Assessment Not(string reason, string why) => Assessment.False(reason, $"{leader.Name} leads, because {why}.");
     }

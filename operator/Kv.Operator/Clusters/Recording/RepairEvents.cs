@@ -15,7 +15,8 @@ internal static class RepairEvents
             KvMemberStatus? known = before?.Members?.FirstOrDefault(each => each.Name == member.Name);
             if (member.DamagedFile is { } file && file != known?.DamagedFile)
             {
-                string advice = $"The {file} of {member.Name} is damaged or gone. Take a snapshot, and delete its PVC.";
+                string advice = $"The {file} of {member.Name} is damaged or gone. " +
+                    "Take a snapshot, and delete its PVC, so that the operator replaces the member.";
                 events.Publish(written, isWarning: true, EventReasons.FileDamaged, advice);
             }
 

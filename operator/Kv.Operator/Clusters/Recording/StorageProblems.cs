@@ -40,7 +40,7 @@ internal static class StorageProblems
             yield return Assessment.Problem(
                 Reasons.LowSpace,
                 "A volume has no room for a second database. If its member needs a snapshot or a repair, it is " +
-                "replaced. Set spec.storage.quota, and raise spec.storage.size to 2.5 times that.");
+                "replaced. Set spec.storage.quota, and raise spec.storage.size to 2.5 times that quota.");
         }
 
         long data = lines.Max(line => line.DbSizeInUse) ?? 0;

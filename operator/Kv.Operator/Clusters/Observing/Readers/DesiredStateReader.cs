@@ -145,7 +145,9 @@ public static class DesiredStateReader
     {
         if (layout.HibernationDestination is null)
             return "neither spec.snapshots nor spec.upgrade.destination is set";
-        return layout.Cluster.GetAnnotation(Names.HibernateWithoutSnapshot) == "true" ? "an annotation says so" : null;
+        return layout.Cluster.GetAnnotation(Names.HibernateWithoutSnapshot) == "true"
+            ? $"the KvCluster has the annotation {Names.HibernateWithoutSnapshot}"
+            : null;
     }
 
     /// <summary>Describes the TLS mode that the spec wants on the client port, with the facts that the planner needs to

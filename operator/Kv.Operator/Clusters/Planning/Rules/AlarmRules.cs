@@ -182,9 +182,9 @@ public static class AlarmRules
         if (context.Voters.FirstOrDefault(member => member.Answer is null) is { } silent)
             return $"The alarm stays until {silent.Name} answers again, or is replaced.";
         if (!context.Quorum.Holds)
-            return "The operator can make room only when the cluster has a quorum.";
+            return "The operator can compact and defragment only when the cluster has a quorum.";
         if (ReclaimSpace(context) is not null)
-            return "The operator makes room as soon as the other problems allow it.";
+            return "The operator frees space as soon as the other problems in status.problems allow it.";
         if (HaveAllRoom(context))
             return "The new quota is large enough, but the alarm stays until all members have their new settings.";
         if (HasNewHistory(context))

@@ -152,7 +152,7 @@ internal static class CopyRules
     private static ClusterAction? StartInspection(PlanContext context, ObservedVolume volume)
     {
         if (PodOf(context, volume) is not { } pod)
-            return new ClusterAction.InspectVolume(volume.Member, volume.Uid, "It may be a copy.");
+            return new ClusterAction.InspectVolume(volume.Member, volume.Uid, "It may be a restored copy.");
         if (pod is { IsOurs: false, IsLeftOver: false })
             return FormationRules.RefuseForeignPod(pod);
         return IsCurrentInspection(context, pod, volume)

@@ -67,7 +67,7 @@ public static class FormationRules
                     BlockReason.DataLost,
                     "The status of this cluster is lost, and only retained PersistentVolumeClaims of former members " +
                     "remain. If a restore set them aside, return to them with a KvRestore from oldVolumes. Otherwise " +
-                    "create a new KvCluster from a snapshot, or delete them to start an empty cluster.");
+                    "create a new KvCluster from a snapshot, or delete those claims to start an empty cluster.");
             }
 
             int serial = context.NextFreeSerial();

@@ -21,10 +21,10 @@ public static class LeaderRules
         {
             { IsLeader: true } => Drop($"{name} is the leader."),
             not { IsHealthy: true, Record.Phase: MemberPhase.Ready } =>
-                Drop("Leadership stays, because the annotation names no healthy voter."),
+                Drop("Leadership stays where it is, because the requested member is not a healthy voter."),
             _ when leader is null || context.Observed.LeaderMoveFailures >= RemovalRules.LeaderMovesMax =>
                 Drop("Leadership stays, because the leader does not hand it over."),
-            _ => new ClusterAction.MoveLeader(leader.Member, name, wanted.Entry!.Id, "It was requested."),
+            _ => new ClusterAction.MoveLeader(leader.Member, name, wanted.Entry!.Id, "An annotation requested it."),
         };
 
         ClusterAction Drop(string why) => new ClusterAction.DropRequest(name, why) { Annotation = Names.MoveLeader };

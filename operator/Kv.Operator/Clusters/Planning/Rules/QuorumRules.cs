@@ -67,7 +67,8 @@ public static class QuorumRules
     /// not advised while the API server refuses the pod of a member that has its data.</summary>
     private static string DescribeCure(PlanContext context) =>
         context.Members.Any(member => member is { Pod: null, HasData: true, PodRefusal: not null })
-            ? "First end the API server's refusal of the pods, whose members still have their data."
+            ? "The members whose pods the API server refuses still have their data. " +
+              "First change the policy or quota that refuses those pods."
             : "Bring the members back or, if they are permanently lost, recover the cluster with a KvRestore.";
 
     /// <summary>Returns the reason why a member is unavailable, in parentheses, to follow the member's name in a status

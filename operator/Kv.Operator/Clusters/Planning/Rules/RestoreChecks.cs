@@ -33,7 +33,7 @@ public static class RestoreChecks
         // A plan is void once it has expired. It is also void if its expiry is far in the future, because that means
         // that the clock was set back.
         if (restore.ExpiresAt - context.Now is { } left && (left <= TimeSpan.Zero || left > 2 * PlanLife))
-            return "The plan was not confirmed and begun in time.";
+            return "The plan expired before it was confirmed and the restore could begin.";
         if (restore.QuorumLostSince is { } lost && (context.Quorum.Holds || record.QuorumLostSince != lost))
             return "The cluster has had a quorum again in the meantime.";
 
@@ -41,7 +41,8 @@ public static class RestoreChecks
         // the writes until the members stop. MayGoBack means that the user has accepted a lower revision.
         long? revisionGap = recovery.NewRevision - context.Observed.Answers.Max(each => (long?)each.Revision);
         if (recovery.NewRevision > 0 && revisionGap < RevisionFloor.StopMargin && !restore.MayGoBack)
-            return "The cluster's revision has caught up with the one with which the restored cluster would begin.";
+            return "The cluster's revision has caught up with the planned first revision of the restored cluster, " +
+                "so clients could see revisions go back.";
 
         // The remaining checks apply only if the cluster is rebuilt from the data of one surviving member.
         if (recovery.Source != RecoverySource.Survivor)
@@ -78,7 +79,7 @@ public static class RestoreChecks
                 "operator can reach the members";
         }
 
-        return context.HasLostQuorum ? null : "the loss of quorum to last, because it may be a passing one";
+        return context.HasLostQuorum ? null : "the loss of quorum to last, because the members may still recover";
     }
 
     /// <summary>Whether another restore may replace the restore that is in progress. This must be possible when the
@@ -138,7 +139,8 @@ public static class RestoreChecks
     /// gone.</summary>
     public static string WhyNoSurvivor(PlanContext context) =>
         context.Members.Any(member => member is { HasData: true, Pod.HasDamagedFiles: true })
-            ? "Each voter with data has damaged files. Restore a backup, or without one run kubectl kv accept."
+            ? "Each voter with data has damaged files. Restore a backup. " +
+              "If you have no backup, run kubectl kv accept to keep the damaged data."
             : "No voter still has its data, so recover from a snapshot or the archive.";
 
     /// <summary>Returns the volume that holds the data from which the recovery starts the new cluster, or null if that
@@ -172,7 +174,8 @@ public static class RestoreChecks
     private static string? AwaitedForWayBack(PlanContext context)
     {
         if (context.OnDeletedVolume is { } doomed)
-            return $"{doomed.Name} to be replaced, because its deleted volume would go with its pod";
+            return $"{doomed.Name} to be replaced, because its PersistentVolumeClaim is being deleted, " +
+                "and stopping its pod would lose the volume";
         if (!context.Ready.Any(member => member.IsOutdated))
             return null;
 

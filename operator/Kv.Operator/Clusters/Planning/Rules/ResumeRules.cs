@@ -72,7 +72,7 @@ internal static class ResumeRules
         if (member is not { Record.Phase: MemberPhase.Joining, Volume: { IsLeftOver: true } volume, Pod: null })
             return null;
         if (member.Entry is null && (!context.HasFormed || context.Observed.Members is not null))
-            return new ClusterAction.Forget(member.Name, "A volume of an earlier cluster has its number.");
+            return new ClusterAction.Forget(member.Name, "An earlier cluster left a volume for this name.");
         return member.Entry is null || volume.IsStale || volume.HoldsOtherThan(context.Observed.Record.ClusterId)
             ? null
             : new ClusterAction.ResumeVolume(member.Name, volume.Uid, "Its member is still in the member list.");

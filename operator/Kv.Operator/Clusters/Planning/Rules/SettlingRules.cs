@@ -11,7 +11,7 @@ internal static class SettlingRules
         context.Observed.RaisesQuota ? context.Wait("the members to get the larger quota") : null;
 
     public static ClusterAction? AwaitAliases(PlanContext context) =>
-        context.Observed.AwaitsAliases ? context.Wait("the aliases to lead to the new members") : null;
+        context.Observed.AwaitsAliases ? context.Wait("the alias Services to lead to the new members") : null;
 
     public static ClusterAction? AwaitAuthentication(PlanContext context) =>
         context.Observed.AwaitedAuth is { } awaited ? context.Wait(awaited) : null;

@@ -20,7 +20,7 @@ public static class TemplateRules
         string where = failed.Member.Length == 0 ? "in a check" : $"on {failed.Member}";
         string retry = context.Rollout.NeedsPerson
             ? "To try it again, run kubectl kv restart."
-            : "A Job checks it again later, or run kubectl kv restart.";
+            : "A Job checks it again later. To try the change again now, run kubectl kv restart.";
         return new ClusterAction.Blocked(
             BlockReason.RolloutStalled,
             $"The change of {fields ?? "the spec"} failed {where}: {failed.Error.TrimEnd('.')}. Each member keeps " +

@@ -127,13 +127,13 @@ public static class VacancyRules
             // The test pod is deleted, so that the next test starts afresh. The other members may have moved to other
             // nodes since the pod was created. New settings from the spec are taken back too, because they may have
             // been no help.
-            return new ClusterAction.DeletePod(joiner.Name, pod.Uid, pod.Version, "It found no place.")
+            return new ClusterAction.DeletePod(joiner.Name, pod.Uid, pod.Version, "The test pod found no node.")
             { RollsTo = "" };
         }
 
         return joiner.Pod is null && context.Ready.All(member => member.IsHealthy)
             ? new ClusterAction.InspectVolume(
-                joiner.Name, volume.Uid, $"That shows whether the replacement of {failed.Name} has a place.")
+                joiner.Name, volume.Uid, $"A test pod shows whether a node has room to replace {failed.Name}.")
             { Avoids = FullNodes(context) }
             : null;
     }
