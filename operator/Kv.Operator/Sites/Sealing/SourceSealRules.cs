@@ -126,19 +126,20 @@ internal static class SourceSealRules
         if (view.Desired.SourceNotice is not null)
             return "Another standby has already replaced this cluster.";
         if (request.ExpiresAt < view.Now.ToUnixTimeSeconds())
-            return "The request has expired.";
+            return "The request has expired. Start the switchover again.";
         if (cluster.Status.Recovery is not null || view.Desired.IsHibernated)
-            return "The cluster is being restored, or hibernates.";
+            return "The cluster is being restored, or hibernates. Wait for the restore to end, or wake the cluster.";
         if (PromotionRules.HasPromotionSeal(view))
-            return "The cluster's own promotion has not ended.";
+            return "The cluster's own promotion has not ended. Wait until it accepts writes.";
 
         // Others are the members that the operator does not manage.
         if (view.Others.Any())
             return "etcd members belong to the cluster, and cannot be sealed. Finish the adoption first.";
         if (view.Members.FirstOrDefault(member => member.Answer is { Seal: null }) is { } unsealable)
-            return $"{unsealable.Name} cannot be sealed, because it is etcd, or a release before 10.4.0.";
+            return $"{unsealable.Name} cannot be sealed, because it is etcd, or a release before 10.4.0. " +
+                "Upgrade the cluster first.";
         if (!view.Quorum.Holds || view.Observed.Alarms.Count > 0)
-            return "The cluster has an alarm, or no quorum.";
+            return "The cluster has an alarm, or no quorum. Resolve the problems in its status.problems first.";
 
         // A quorum is enough to commit the seal. A member that is down finds the seal in the log when it returns.
         MemberContext? uncertain =
