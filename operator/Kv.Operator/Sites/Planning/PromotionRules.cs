@@ -28,7 +28,8 @@ public static class PromotionRules
     public static ClusterAction? Report(PlanContext context) => HasPromotionSeal(context) && LiftSeal(context) is null
         ? new ClusterAction.Blocked(
             BlockReason.Sealed,
-            "The promoted cluster takes no writes until a second member votes. If none can, and one volume must do, " +
+            "The promoted cluster takes no writes until a second member votes. If no second member can start, " +
+            "and you accept that new writes are stored on only one volume, " +
             "set spec.replicas to 1.")
         : null;
 

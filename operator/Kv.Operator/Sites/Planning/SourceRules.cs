@@ -30,7 +30,8 @@ public static class SourceRules
         return context.Desired.Seal is { } seal
             ? new ClusterAction.Blocked(
                 BlockReason.Sealed,
-                $"The cluster has the seal {seal}, and accepts no changes. Finish the switchover, or call it off.")
+                $"The cluster has the seal {seal}, and accepts no changes. Finish the switchover, or call it off " +
+                "with kubectl kv switchover --call-off.")
             : null;
     }
 
