@@ -61,7 +61,7 @@ internal static class PodExtras
 
     private static string? ProblemOfNames(string kind, IEnumerable<string> names, string[] reserved) =>
         names.FirstOrDefault(reserved.Contains) is { } taken
-            ? $"spec.pod has a {kind} named {taken}, which is one of the operator's. Choose another name."
+            ? $"spec.pod has a {kind} named {taken}, but the operator uses that name. Choose another name."
             : null;
 
     /// <summary>Returns a message if the user's mount is at or below the member's data or log folder, and otherwise

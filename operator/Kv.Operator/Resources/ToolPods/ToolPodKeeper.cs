@@ -196,6 +196,7 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
         };
         return cause is null
             ? null
-            : Assessment.Problem(Reasons.PodNotRunning, $"The pod {holder.Name()} has the volume, and {cause}");
+            : Assessment.Problem(Reasons.PodNotRunning, $"The pod {holder.Name()} has the volume that a new pod " +
+                $"needs, and {cause}");
     }
 }
