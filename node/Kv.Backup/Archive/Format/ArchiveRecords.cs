@@ -51,9 +51,6 @@ public sealed record TimelineRecord(
     public DataLink? Continues { get; init; }
 
     public ulong ParseClusterId() => Convert.ToUInt64(ClusterId, fromBase: 16);
-
-    public bool IsRelatedTo(string clusterId, string? owner) =>
-        ClusterId == clusterId || (Owner is not null && Owner == owner);
 }
 
 /// <summary>A snapshot from which a timeline's log can be replayed.</summary>

@@ -16,20 +16,33 @@ public sealed class DataHistory(ArchiveContents contents)
     private readonly TimelineRecord[] _records =
         [.. contents.All.Select(each => each.Record).OfType<TimelineRecord>().OrderBy(each => each.Number)];
 
+    // An archive can have thousands of timelines, so no step from one timeline to another may search them all.
+    private readonly ILookup<int, TimelineRecord> _byNumber =
+        contents.All.Select(each => each.Record).OfType<TimelineRecord>().ToLookup(each => each.Number);
+
+    private readonly ILookup<string, Timeline> _byCluster = contents.All.Where(each => each.Record is not null)
+        .OrderBy(each => each.Number).ToLookup(each => each.Record!.ClusterId);
+
+    private readonly ILookup<string?, Timeline> _byOwner =
+        contents.All.Where(each => each.Record?.Owner is not null).ToLookup(each => each.Record!.Owner);
+
     /// <summary>The timelines that share the cluster's ID or its owner, directly or through others, oldest first.
     /// </summary>
     public IReadOnlyList<Timeline> RelatedTo(string clusterId, string? owner)
     {
-        List<Timeline> related = [.. contents.All.Where(each => each.Record?.IsRelatedTo(clusterId, owner) == true)];
+        HashSet<string> seenIds = [clusterId];
+        HashSet<string?> seenOwners = [owner];
+        List<Timeline> related = [.. _byCluster[clusterId], .. _byOwner[owner]];
         for (int at = 0; at < related.Count; at++)
         {
             TimelineRecord known = related[at].Record!;
-            IEnumerable<Timeline> neighbors =
-                contents.All.Where(each => each.Record?.IsRelatedTo(known.ClusterId, known.Owner) == true);
-            related.AddRange([.. neighbors.Except(related)]);
+            if (seenIds.Add(known.ClusterId))
+                related.AddRange(_byCluster[known.ClusterId]);
+            if (seenOwners.Add(known.Owner))
+                related.AddRange(_byOwner[known.Owner]);
         }
 
-        return [.. related.OrderBy(each => each.Number)];
+        return [.. related.Distinct().OrderBy(each => each.Number)];
     }
 
     /// <summary>Whether a standby has replaced the timeline's cluster or a related one, and an unrelated cluster has
@@ -58,7 +71,7 @@ public sealed class DataHistory(ArchiveContents contents)
     /// <returns>Null if the archive knows neither the cluster nor its owner.</returns>
     public TimelineRecord? PresentOf(string clusterId, string? owner)
     {
-        if (_records.LastOrDefault(each => each.ClusterId == clusterId) is { } own)
+        if (_byCluster[clusterId].LastOrDefault()?.Record is { } own)
             return own;
         return RelatedTo(clusterId, OwnerOf(clusterId, owner)) is [.., var parent] ? parent.Record : null;
     }
@@ -75,8 +88,8 @@ public sealed class DataHistory(ArchiveContents contents)
         IEnumerable<string> outdated = reached.Intersect(ClustersBeforePromotion(inSamePlace));
         IEnumerable<string> recorded = inSamePlace.SelectMany(each => each.Continues?.GetTakenOverIds() ?? []);
         string[] takenOver = [.. outdated.Union(recorded)];
-        IEnumerable<string> lives = reached
-            .Where(id => id == timeline.ClusterId || (!takenOver.Contains(id) && !RunsBeside(id, timeline)));
+        IEnumerable<string> others = takenOver.Concat(ClustersBeside(timeline, reached));
+        IEnumerable<string> lives = reached.Except(others.Where(id => id != timeline.ClusterId));
         return new Lineage([.. lives], [.. withSameData.SelectMany(RestoredIdsOf).Distinct()], takenOver);
     }
 
@@ -85,13 +98,12 @@ public sealed class DataHistory(ArchiveContents contents)
     /// them.</summary>
     public IReadOnlyList<TimelineRecord> LaterLivesOf(TimelineRecord timeline)
     {
-        IReadOnlyList<Timeline> related = RelatedTo(timeline.ClusterId, timeline.Owner);
+        HashSet<string> relatedIds =
+            [.. RelatedTo(timeline.ClusterId, timeline.Owner).Select(each => each.Record!.ClusterId)];
         bool IsLaterLife(TimelineRecord later)
         {
             Lineage lineage = LineageOf(later);
-            bool isRelated = related.Any(each => each.Id == later.Id);
-            return !lineage.TakenOver.Contains(timeline.ClusterId)
-                && (isRelated || related.Any(each => lineage.Lives.Contains(each.Record!.ClusterId)));
+            return !lineage.TakenOver.Contains(timeline.ClusterId) && relatedIds.Overlaps(lineage.Lives);
         }
 
         return [.. _records.Where(each => each.Number > timeline.Number).Where(IsLaterLife)];
@@ -109,14 +121,14 @@ public sealed class DataHistory(ArchiveContents contents)
     public DataLink? PromotionOf(TimelineRecord timeline) => Walk(timeline, followsData: false)
         .Select(each => each.Continues).FirstOrDefault(link => link?.Kind == LinkKind.Promotion);
 
-    /// <summary>Whether a timeline's cluster may have come from a promotion that took place after the earlier cluster
-    /// was replaced. That is so if one of its lives began later without any record of its origin, as it does under an
-    /// earlier release. The notice that the earlier cluster was replaced may then be out of date.</summary>
-    public bool MayHaveTakenOverFrom(TimelineRecord timeline, string earlierId)
+    /// <summary>Returns the lives of a timeline's cluster whose marks are certain to concern it. A life is left out if
+    /// a later one began without any record of its origin, as it does under an earlier release. That later life may
+    /// have come from a promotion, and the notice that the earlier one was replaced would then be out of date.
+    /// </summary>
+    public IReadOnlyList<string> CertainLivesOf(TimelineRecord timeline)
     {
-        int last = _records.LastOrDefault(each => each.ClusterId == earlierId)?.Number ?? 0;
-        return Walk(timeline, followsData: false)
-            .Any(each => each is { Parent: null, Continues: null } && each.Number > last && last > 0);
+        int unknown = Walk(timeline, followsData: false).Max(UnknownOriginAt);
+        return [.. LineageOf(timeline).Lives.Where(id => !(_byCluster[id].LastOrDefault()?.Number < unknown))];
     }
 
     /// <summary>Whether a timeline's cluster, or an earlier life of it, had been marked as replaced by this time.
@@ -126,6 +138,10 @@ public sealed class DataHistory(ArchiveContents contents)
 
     private static IEnumerable<string> RestoredIdsOf(TimelineRecord timeline) =>
         [timeline.ClusterId, .. timeline.Continues?.GetRestoredIds() ?? []];
+
+    /// <summary>Returns the timeline's number if its origin is not known, and otherwise 0.</summary>
+    private int UnknownOriginAt(TimelineRecord timeline) =>
+        timeline is { Parent: null, Continues: null } ? timeline.Number : 0;
 
     /// <summary>Returns the clusters that were archived here before the latest promotion among these timelines.
     /// </summary>
@@ -159,32 +175,32 @@ public sealed class DataHistory(ArchiveContents contents)
     /// </summary>
     private TimelineRecord?[] PredecessorsOf(TimelineRecord timeline, bool followsData)
     {
-        TimelineRecord[] older = [.. _records.TakeWhile(each => each.Number < timeline.Number)];
-        TimelineRecord? parent = Array.Find(older, each => each.Number == timeline.Parent);
+        IEnumerable<TimelineRecord> OlderWith(int? number) => number < timeline.Number ? _byNumber[number.Value] : [];
+        TimelineRecord? parent = OlderWith(timeline.Parent).FirstOrDefault();
         if (timeline.Continues is not { } link)
             return followsData && parent?.Origin != timeline.Origin ? [] : [parent];
         if (link.Kind == LinkKind.Promotion)
             return parent?.ClusterId == timeline.ClusterId ? [parent] : [];
 
-        TimelineRecord[] ofLink = [.. older.Where(each => each.ClusterId == link.ClusterId)];
-        TimelineRecord? linked = Array.Find(ofLink, each => each.Number == link.Timeline) ?? ofLink.LastOrDefault();
+        TimelineRecord? linked = OlderWith(link.Timeline).FirstOrDefault(each => each.ClusterId == link.ClusterId)
+            ?? _byCluster[link.ClusterId].LastOrDefault(each => each.Number < timeline.Number)?.Record;
         if (followsData)
             return link.Kind == LinkKind.Empty ? [] : [linked];
 
         // A cluster that was installed again has no parent. If it was restored from this archive, it has taken the
         // place of the cluster that wrote here last, even if its data is that of an older one.
         bool isReinstalled = timeline.Parent is null && link.Kind == LinkKind.Restore && linked is not null;
-        return [isReinstalled ? older[^1] : parent, linked];
+        return [isReinstalled ? Array.FindLast(_records, each => each.Number < timeline.Number) : parent, linked];
     }
 
-    /// <summary>Whether an unrelated cluster has gone on writing to the archive after a timeline's cluster began. Two
-    /// clusters that share a folder by mistake must not be taken for two lives of one cluster.</summary>
-    private bool RunsBeside(string clusterId, TimelineRecord timeline)
+    /// <summary>Returns those of the candidates that are not related to a timeline's cluster, and have gone on writing
+    /// to the archive after that cluster began. Two clusters that share a folder by mistake must not be taken for two
+    /// lives of one cluster.</summary>
+    private IEnumerable<string> ClustersBeside(TimelineRecord timeline, IEnumerable<string> candidates)
     {
         IReadOnlyList<Timeline> own = RelatedTo(timeline.ClusterId, timeline.Owner);
-        if (own.Any(each => each.Record!.ClusterId == clusterId))
-            return false;
-        IEnumerable<Timeline> other = contents.All.Where(each => each.Record?.ClusterId == clusterId);
-        return other.Max(each => each.LastWritten) - own.Min(each => each.FirstWritten) > OverlapMax;
+        DateTime? began = own.Min(each => each.FirstWritten);
+        return candidates.Except(own.Select(each => each.Record!.ClusterId))
+            .Where(id => _byCluster[id].Max(each => each.LastWritten) - began > OverlapMax);
     }
 }

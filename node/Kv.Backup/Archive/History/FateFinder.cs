@@ -53,7 +53,7 @@ internal sealed class FateFinder(ArchiveFolder folder, ArchiveContents contents)
         foreach (TimelineRecord timeline in timelines)
         {
             Lineage lineage = _history.LineageOf(timeline);
-            foreach (string id in lineage.Lives.Where(each => !_history.MayHaveTakenOverFrom(timeline, each)))
+            foreach (string id in _history.CertainLivesOf(timeline))
             {
                 IReadOnlyList<ReplacementMark> found = await ReplacementMark.ReadAsync(folder, id, token);
                 marks.AddRange(found.Where(mark => !mark.NamesOneOf(lineage.Lives.Concat(lineage.TakenOver))));

@@ -115,11 +115,7 @@ public sealed class MarkWatcher(ArchiveFolder folder, ArchiverOptions options)
         Lineage lineage = history.LineageOf(present);
         string[] earlier = [.. lineage.Lives.Except([clusterId])];
         return _ancestry = new Ancestry(
-            clusterId,
-            timelineId ?? present.Id,
-            earlier,
-            [.. earlier.Where(id => !history.MayHaveTakenOverFrom(present, id))],
-            lineage.TakenOver);
+            clusterId, timelineId ?? present.Id, earlier, [.. history.CertainLivesOf(present)], lineage.TakenOver);
     }
 
     private async Task<IReadOnlyList<ReplacementMark>> ReadAsync(string clusterId, CancellationToken token)
@@ -158,7 +154,7 @@ public sealed class MarkWatcher(ArchiveFolder folder, ArchiverOptions options)
 
     /// <summary>What a listing of the archive has shown about the clusters before the archived one.</summary>
     /// <param name="Timeline">The ID of the timeline that the cluster had at the time.</param>
-    /// <param name="Certain">The earlier lives whose mark stops the cluster. The marks of the others only warn,
+    /// <param name="Certain">The lives whose mark stops the cluster. The marks of the others only warn,
     /// because the cluster may have taken over from their successor without a record of that.</param>
     /// <param name="TakenOver">See <see cref="Lineage.TakenOver"/>.</param>
     private sealed record Ancestry(
