@@ -136,6 +136,31 @@ public sealed class LaterLifeTests
         Assert.Equal((true, null), (east.Status.Replaced, east.Status.ReplacedBy));
     }
 
+    [Fact]
+    public async Task A_mark_only_warns_after_retention_has_deleted_the_life_of_unknown_origin()
+    {
+        await using var group = new SiteGroup();
+        Site east = await group.AddSourceAsync();
+        Site west = await group.AddStandbyAsync(east);
+        await group.SwitchOverAsync(west);
+        var brief = TimeSpan.FromSeconds(20);
+        east.World.Options = east.World.Options with { KeepFor = brief, BaseInterval = brief };
+
+        // An earlier release has brought the data back to this site, and has restored it once more.
+        await east.InstallFromAsync(west.World.Folder, new RestoreTarget());
+        east.World.Cluster.Origin = "";
+        await group.PassAsync();
+        await east.RestoreAsync(new RestoreTarget { Timeline = 2 });
+        east.World.Cluster.Origin = "";
+        await group.PassAsync(seconds: 600);
+        Assert.DoesNotContain(east.World.Folder.TimelineKey(2), east.World.Store.Keys);
+        MustNotBeReplaced(east);
+
+        await group.RestoreTimelineAsync(east, timeline: 1);
+
+        Assert.Equal((true, null), (east.Status.Replaced, east.Status.ReplacedBy));
+    }
+
     private static async Task<Site> PromoteBackAsync(SiteGroup group)
     {
         Site east = await group.AddSourceAsync();

@@ -139,9 +139,14 @@ public sealed class DataHistory(ArchiveContents contents)
     private static IEnumerable<string> RestoredIdsOf(TimelineRecord timeline) =>
         [timeline.ClusterId, .. timeline.Continues?.GetRestoredIds() ?? []];
 
-    /// <summary>Returns the timeline's number if its origin is not known, and otherwise 0.</summary>
-    private int UnknownOriginAt(TimelineRecord timeline) =>
-        timeline is { Parent: null, Continues: null } ? timeline.Number : 0;
+    /// <summary>Returns the number of the timeline or of its parent, if that one's origin is not known, and otherwise
+    /// 0. Nothing is known about a parent that retention has deleted.</summary>
+    private int UnknownOriginAt(TimelineRecord timeline) => timeline switch
+    {
+        { Parent: null, Continues: null } => timeline.Number,
+        { Parent: { } parent } when !_byNumber.Contains(parent) => parent,
+        _ => 0,
+    };
 
     /// <summary>Returns the clusters that were archived here before the latest promotion among these timelines.
     /// </summary>
