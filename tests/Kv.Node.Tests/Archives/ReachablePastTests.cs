@@ -74,6 +74,28 @@ public sealed class ReachablePastTests
         CommandFailedException failure = await MustFailAsync(west, new RestoreTarget { Time = after });
         Assert.StartsWith($"cannot restore from {west.World.Folder.Url}", failure.Message, Ordinal);
         Assert.Null(failure.Reason);
+
+        // The plugin takes these words of earlier releases as a reason to try the old archive.
+        Assert.DoesNotContain("no timeline has the target", failure.Message, Ordinal);
+    }
+
+    [Fact]
+    public async Task A_time_in_the_old_archive_warns_unless_it_is_known_to_be_before_the_promotion()
+    {
+        await using var group = new SiteGroup();
+        Site east = await group.AddSourceAsync();
+        Site west = await group.AddStandbyAsync(east);
+        DateTime eastServed = await group.WriteAsync(east, "k1", "east");
+        await group.SwitchOverAsync(west);
+        DateTime westServed = await group.WriteAsync(west, "k1", "west");
+        await group.PassAsync(SiteGroup.SilenceSeconds);
+        var recorded = new EarlierCluster(east.ClusterId, west.Status.Promotion!.Revision);
+        async Task<string?> WarningAtAsync(DateTime time, EarlierCluster earlier) =>
+            (await west.ReplayAsync(east.World.Folder, new RestoreTarget { Time = time }.In(earlier))).Point.Warning;
+
+        Assert.Null(await WarningAtAsync(eastServed, recorded));
+        Assert.Contains("already been replaced", await WarningAtAsync(westServed, recorded), Ordinal);
+        Assert.Contains("not recorded", await WarningAtAsync(eastServed, new EarlierCluster(null, null)), Ordinal);
     }
 
     [Fact]

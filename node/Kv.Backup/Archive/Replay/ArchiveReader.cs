@@ -185,7 +185,7 @@ public sealed class ArchiveReader
 
     /// <summary>Returns the warnings for a moment in the archive of a cluster that the restored one has replaced.
     /// </summary>
-    private static IEnumerable<string> DescribeEarlier(
+    private IEnumerable<string> DescribeEarlier(
         EarlierCluster earlier, RestoreTarget target, TimelineWindow window, long reached)
     {
         if (target.DeletedKey is not null)
@@ -194,6 +194,18 @@ public sealed class ArchiveReader
         {
             yield return $"The promoted cluster took over at revision {earlier.Revision}, so this moment has writes "
                 + "that it never had.";
+        }
+
+        // A replaced cluster is still archived, so its archive can have times at which the promoted cluster served.
+        if (target.Time is { } time && History.WasReplacedAt(window.Timeline.Record, time))
+        {
+            yield return "At this time, the old source had already been replaced, so this moment lacks the promoted "
+                + "cluster's writes.";
+        }
+        else if (earlier.Revision is null)
+        {
+            yield return "The revision of the promotion is not recorded. Check that this moment is from before the "
+                + "promotion.";
         }
     }
 
@@ -231,9 +243,12 @@ public sealed class ArchiveReader
     {
         if (target.Earlier is not null || (target is { IsFixed: false, DeletedKey: null, Timeline: null }))
             return false;
-        DataLink? promotion = CurrentOf(target)?.Timeline.Record is { } present ? History.PromotionOf(present) : null;
-        return !(target.Time > promotion?.Time) && (target.Timeline is not null || !IsAhead(target));
+        return !IsTimeSincePromotion(target) && (target.Timeline is not null || !IsAhead(target));
     }
+
+    /// <summary>Whether the target is a time that is known to be after the promotion of the target's cluster.</summary>
+    private bool IsTimeSincePromotion(RestoreTarget target) =>
+        CurrentOf(target)?.Timeline.Record is { } present && target.Time > History.PromotionOf(present)?.Time;
 
     private CommandFailedException Missing(RestoreTarget target, CommandFailedException failure) =>
         MayBeEarlier(target) ? new(failure.Message) { Reason = nameof(JobFailure.NotInArchive) } : failure;
@@ -364,8 +379,15 @@ public sealed class ArchiveReader
             bool isAhead = IsAhead(target);
             bool isBehind = Windows.Count > 0 && Windows.All(each =>
                 target.Revision < each.From.Revision || target.Time < ArchiveTime.ToTime(each.From.Time));
+
+            // The plugin takes the usual words as a reason to try the old source's archive, because earlier releases
+            // give no other sign. A time at which this cluster already served must not be looked up there.
+            bool isOwnTime = target.Earlier is null && !isAhead && IsTimeSincePromotion(target);
+            string missing = isOwnTime
+                ? "the cluster had already been promoted at that time, but no timeline has that moment"
+                : "no timeline has the target";
             return Unreachable(
-                "no timeline has the target" + (isAhead ? ", which is after the end of the archive" : "")
+                missing + (isAhead ? ", which is after the end of the archive" : "")
                 + (isBehind && !isAhead ? ", which is before the archive begins" : "")
                 + (Contents.NewestLoss is { } loss ? $", and {loss.Message}" : ""));
         }
