@@ -35,9 +35,21 @@ internal sealed class ArchiveChoice(Invocation run, ClusterView cluster, Archive
             return OfOwnArchive();
 
         // A Job is modeled on the archiver's pod, which a hibernated cluster does not have.
+        if (cluster.IsAsleep && place == Place.Unknown)
+            return OfOwnArchive();
         if (cluster.IsAsleep)
-            return place == Place.Unknown ? OfOwnArchive() : await OfEarlierArchiveAsync(earlier, moment);
-        if (place == Place.Unknown && await IsInOwnArchiveAsync())
+        {
+            run.Screen.Line(
+                $"Warning: {cluster.Name} hibernates, so no Job can check that the moment is from before its " +
+                "promotion. For a later moment, the new cluster would lack the writes since the promotion.",
+                Tone.Warning);
+            return await OfEarlierArchiveAsync(earlier, moment);
+        }
+
+        // A time before the cluster's own archive may still be after the promotion, because retention deletes the
+        // oldest moments. Only that archive knows the time of the promotion, and its Job then refuses the time.
+        bool needsOwnJob = place == Place.Unknown || moment.Time is not null;
+        if (needsOwnJob && await IsInOwnArchiveAsync())
             return OfOwnArchive();
         return await OfEarlierArchiveAsync(earlier, await PinInEarlierArchiveAsync(earlier));
     }
@@ -79,6 +91,8 @@ internal sealed class ArchiveChoice(Invocation run, ClusterView cluster, Archive
         (JsonNode? point, JobError? error) = await DryRunAsync(await ArchiveJob.PrepareAsync(run, "restore", earlier));
         if (error is not null)
             throw new PluginException(earlier.Explain(error));
+        if (point.Text("warning") is { Length: > 0 } warning)
+            run.Screen.Line($"Warning: {warning}", Tone.Warning);
         ArchiveMoment pinned = moment with { Timeline = (int?)point.Number("timeline") };
         if (moment.DeletedKey is null)
             return pinned;
@@ -108,7 +122,7 @@ internal sealed class ArchiveChoice(Invocation run, ClusterView cluster, Archive
 
     private async Task<JsonObject> OfEarlierArchiveAsync(EarlierArchive earlier, ArchiveMoment pinned)
     {
-        run.Screen.Line($"The moment is before the promotion, so the new cluster starts from {earlier.Title}.");
+        run.Screen.Line($"The archive of {cluster.Name} lacks the moment, so the copy starts from {earlier.Title}.");
         SourceArchive location = earlier.Location;
         JsonObject archive = pinned.Of(cluster);
         archive[MomentField.Destination] = location.Destination.DeepClone();

@@ -202,6 +202,31 @@ public sealed class EarlierArchiveTests : IDisposable
     }
 
     [Fact]
+    public async Task No_copy_is_created_of_a_time_after_the_promotion_that_the_own_archive_lacks()
+    {
+        Fail(1, "the cluster had already been promoted at that time, but no timeline has that moment", "Other");
+
+        (_, _, string error) = await _kubectl.RunPluginAsync("restore west --into=copy --to=2026-01-31T11:00:00Z");
+
+        Assert.Contains("already been promoted", error, Ordinal);
+        Assert.Contains("--from=s3://new/", ArgumentsOf(1), Ordinal);
+        Assert.False(_kubectl.Has("job2") || _kubectl.Has("copy"));
+    }
+
+    [Fact]
+    public async Task A_copy_shows_the_warning_of_the_old_archive()
+    {
+        Fail(1, "too old", "NotInArchive");
+        Finish(2, """{"timeline":3,"revision":5,"warning":"This moment has writes that it never had."}""");
+
+        (int code, string output, string error) =
+            await _kubectl.RunPluginAsync("restore west --into=copy --to=2026-01-31T11:00:00Z");
+
+        Assert.True(code == 0, error);
+        Assert.Contains("Warning: This moment has writes that it never had.", output, Ordinal);
+    }
+
+    [Fact]
     public async Task No_copy_is_created_if_the_old_archive_cannot_be_read()
     {
         Fail(1, "access denied", reason: null);
