@@ -75,9 +75,10 @@ internal sealed class ArchiveChoice(Invocation run, ClusterView cluster, Archive
         run.Screen.Line($"Looking for the moment in the archive of {cluster.Name}, in a Job.");
 
         // A Job that can reach the cluster waits until the archive has the latest writes. During an outage, the Job
-        // must do without the cluster.
+        // must do without the cluster. It still needs the cluster's ID, or it would accept any cluster's timeline.
         SourceArchive? offline = cluster.Says(ConditionTypes.Available) ? null : SourceArchive.WrittenBy(cluster);
-        (_, JobError? error) = await DryRunAsync(await ArchiveJob.PrepareAsync(run, "restore", offline));
+        ArchiveJob job = await ArchiveJob.PrepareAsync(run, "restore", offline);
+        (_, JobError? error) = await DryRunAsync(job, offline is null ? [] : [$"--cluster-id={cluster.Id}"]);
         if (error is { MayBeInOlderArchive: false })
             throw new PluginException($"the Job has failed, so no cluster was created: {error}");
         return error is null;
@@ -100,9 +101,9 @@ internal sealed class ArchiveChoice(Invocation run, ClusterView cluster, Archive
         return pinned with { DeletedKey = null, Revision = point.Number("revision") };
     }
 
-    private async Task<(JsonNode? Point, JobError? Error)> DryRunAsync(ArchiveJob job)
+    private async Task<(JsonNode? Point, JobError? Error)> DryRunAsync(ArchiveJob job, params string[] extraFlags)
     {
-        List<string> flags = ["--dry-run", .. moment.Flags];
+        List<string> flags = ["--dry-run", .. moment.Flags, .. extraFlags];
         if (bucketAsOf is not null)
             flags.Add($"--bucket-as-of={bucketAsOf}");
         (string log, JobError? error) = await job.RunAsync([.. flags], each => PointIn(each) is not null);

@@ -227,6 +227,18 @@ public sealed class EarlierArchiveTests : IDisposable
     }
 
     [Fact]
+    public async Task The_search_for_a_copys_moment_names_the_cluster_during_an_outage()
+    {
+        Change(cluster => cluster.RemoveAt("status.conditions"));
+        Finish(1, """{"timeline":1,"revision":11}""");
+
+        Assert.Equal(0, (await _kubectl.RunPluginAsync("restore west --into=copy --before-deletion-of=/a")).Code);
+
+        Assert.DoesNotContain("--endpoints", ArgumentsOf(1), Ordinal);
+        Assert.Contains("--cluster-id=b2", ArgumentsOf(1), Ordinal);
+    }
+
+    [Fact]
     public async Task No_copy_is_created_if_the_old_archive_cannot_be_read()
     {
         Fail(1, "access denied", reason: null);
