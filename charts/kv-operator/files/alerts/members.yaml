@@ -75,7 +75,7 @@
   annotations:
     summary: "Cluster {{ $labels.namespace }}/{{ $labels.job }} has an active {{ $labels.alarm_type }} alarm."
     description: >-
-      A NOSPACE alarm makes the cluster reject writes. A CORRUPT alarm makes it reject reads as well. Check the
+      A NOSPACE alarm makes the cluster reject writes that add data, and a CORRUPT alarm all writes. Check the
       KvCluster's conditions to see whether the operator can clear the alarm.
 - alert: KvMemberDataUnchecked
   expr: >-
