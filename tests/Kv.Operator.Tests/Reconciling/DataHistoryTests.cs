@@ -52,7 +52,9 @@ public sealed class DataHistoryTests
         Harness standby = pair.Standby;
         standby.Change(cluster => cluster.Spec.Standby!.SetAside = pair.Source.Cluster!.Status.ClusterId);
 
-        // A source that is only silent may be lost, and the standby's data is then needed.
+        // A source that is silent or has come back empty has lost its data, so the standby's data is needed.
+        ReportFate(pair, FateKind.StartedEmpty);
+        await pair.StepAsync(10);
         standby.Site!.Reports = status => status with { State = StandbyState.SourceSilent };
         await pair.StepAsync(10);
         Assert.Single(standby.Api.All<V1PersistentVolumeClaim>());

@@ -63,8 +63,6 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
         return job;
     }
 
-    /// <summary>Builds the Job that reports what a stopped member's volume holds, so that a restore from old volumes
-    /// can choose the volume with the most recent log.</summary>
     /// <summary>Builds the Job that restores a moment from before the cluster's promotion onto a future member's
     /// volume. The Job reads the archive of the cluster that the promotion has replaced.</summary>
     public static V1Job FillFromReplaced(RestoreContext context, string member, RestoreSource source)
@@ -76,12 +74,17 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
         V1PodTemplateSpec pod = job.Spec.Template;
         V1Container container = pod.Spec!.Containers![0];
         VolumePreparation.AddSource(pod.Metadata!, pod.Spec, container, context.Layout, source);
-        KvPredecessorStatus? replaced = context.Layout.Cluster.Status.Archive?.TakenOverFrom;
-        var earlier = new EarlierCluster(replaced?.ClusterId, replaced?.Revision);
+
+        // If the archive does not record the promotion, status.standby names the source until it has been notified.
+        KvClusterStatus status = context.Layout.Cluster.Status;
+        KvPredecessorStatus? replaced = status.Archive?.TakenOverFrom;
+        var earlier = new EarlierCluster(replaced?.ClusterId ?? status.Standby?.SourceId, replaced?.Revision);
         container.Env.Add(new V1EnvVar { Name = EarlierCluster.Variable, Value = $"{earlier}" });
         return job;
     }
 
+    /// <summary>Builds the Job that reports what a stopped member's volume holds, so that a restore from old volumes
+    /// can choose the volume with the most recent log.</summary>
     public static V1Job Inspect(RestoreContext context, string member) => Build(
         context,
         member,

@@ -85,13 +85,13 @@ internal sealed class StandbyMover(IKubernetesClient client, ISnapshotEvents eve
         StandbyPosition.Parse(volume.StandbyNote) is { } position && position.Source == layout.Spec.Standby?.SetAside;
 
     /// <summary>Whether spec.standby.setAside names the cluster whose data the standby holds, and the archive that the
-    /// spec names does not continue that data. A source that is only silent does not count, because an outdated
-    /// manifest must not take the data away just when a promotion needs it.</summary>
+    /// spec names does not continue that data. A source that is only silent, or that has come back empty, does not
+    /// count, because an outdated manifest must not take the data away just when a promotion needs it.</summary>
     private static bool IsGivenUp(ClusterLayout layout, StandbyStatus? report)
     {
         bool isNamed = report is { Revision: not null, ClusterId: { } held } && held == layout.Spec.Standby?.SetAside;
-        return isNamed &&
-            report!.State is StandbyState.OtherCluster or StandbyState.SourceRestored or StandbyState.NoArchive;
+        return isNamed && report!.Fate?.Kind != FateKind.StartedEmpty &&
+            report.State is StandbyState.OtherCluster or StandbyState.SourceRestored or StandbyState.NoArchive;
     }
 
     /// <summary>Gives the standby a new volume, in two passes, because the status must stop describing the old volume
