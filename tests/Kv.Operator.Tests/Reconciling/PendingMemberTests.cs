@@ -25,6 +25,23 @@ public sealed class PendingMemberTests
         int MinAvailable() => world.Api.All<V1PodDisruptionBudget>().Single().Spec.MinAvailable!.ToInt();
     }
 
+    [Fact]
+    public async Task The_budget_keeps_the_quorum_while_a_lost_status_lists_only_some_of_the_voters()
+    {
+        using var world = new Harness(replicas: 5);
+        await world.SettleAsync();
+
+        world.Change(cluster => cluster.Status = new KvClusterStatus());
+
+        for (int pass = 0; pass < 10; pass++)
+        {
+            await world.PassAsync();
+            Assert.Equal(3, world.Api.All<V1PodDisruptionBudget>().Single().Spec.MinAvailable!.ToInt());
+        }
+
+        Assert.Equal(5, world.Cluster!.Status.Members!.Count);
+    }
+
     [Theory]
     [InlineData("didn't match Pod's node affinity/selector")]
     [InlineData("didn't match pod anti-affinity rules")]

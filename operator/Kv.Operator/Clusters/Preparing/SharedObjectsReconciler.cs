@@ -65,8 +65,27 @@ public sealed class SharedObjectsReconciler(IKubernetesClient client)
         // A cluster's only member is pinned, which means that the budget forbids its eviction, if its data would be
         // lost with its node.
         await state.LastMember.RefreshAsync(objects, client, layout, voters, cancellationToken);
+
+        // A lost status is rebuilt member by member. A budget for only the members that it lists so far would allow
+        // the eviction of a quorum. With fewer than three voters, the budget follows spec.replicas anyway.
+        bool mayLackVoters = voters >= 3 && voters < layout.Spec.Replicas;
+        if (hasBudget && mayLackVoters)
+            voters += await CountUnlistedMembersAsync(objects, layout, cancellationToken);
         await ApplyOrDeleteAsync(
             SharedObjects.Budget(layout, voters, state.LastMember.IsPinned), hasBudget, state, cancellationToken);
+    }
+
+    /// <summary>Counts the members that have a volume with the cluster's data, but that the status does not list.
+    /// </summary>
+    private static async Task<int> CountUnlistedMembersAsync(
+        IClusterObjects objects, ClusterLayout layout, CancellationToken cancellationToken)
+    {
+        var claims = await objects.VolumesOfAsync(layout.Namespace, layout.Name, cancellationToken);
+        return claims
+            .Where(claim => layout.IsMemberClaim(claim.Name()))
+            .Select(claim => ObservedStateReader.Read(claim, layout))
+            .Where(volume => volume is { IsOurs: true, IsRetained: false, IsTerminating: false, MarkedFor: not 0 })
+            .Count(volume => layout.Cluster.Status.Members!.All(member => member.Name != volume.Member));
     }
 
     /// <summary>Awaits the write of an object, and returns its refusal instead of throwing it, so that the caller can
