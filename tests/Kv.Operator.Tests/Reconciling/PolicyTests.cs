@@ -48,6 +48,23 @@ public sealed class PolicyTests : IDisposable
     }
 
     [Fact]
+    public async Task With_a_quorum_a_failing_image_pull_only_delays_the_snapshot()
+    {
+        await BanAsync("demo-1");
+        _world.Snapshots.RefusalOfPod = () => null;
+        _world.Snapshots.Awaited = "Its pod cannot start (ErrImagePull).";
+        _world.Change(cluster => cluster.Spec.Image = Allowed);
+        await _world.RunAsync(minutes: 5);
+        Assert.False(_world.Members.IsUp("demo-1"));
+        Assert.Contains("spec.upgrade.snapshotBefore to false", Status.Message, Ordinal);
+
+        _world.Snapshots.Awaited = "";
+        await _world.StepUntilAsync(() => _world.Members.IsUp("demo-1"), stepsMax: 30);
+
+        Assert.True(Assert.Single(_world.Api.All<V1KvSnapshot>()).Status.Verified);
+    }
+
+    [Fact]
     public async Task A_snapshot_that_can_be_taken_lets_the_allowed_version_reach_the_member()
     {
         await BanAsync("demo-1");

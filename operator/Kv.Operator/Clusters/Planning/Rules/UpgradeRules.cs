@@ -46,7 +46,8 @@ public static class UpgradeRules
 
         // The snapshot's Job gets a little time after the request, because an image pull may fail for only a moment.
         bool hasTried = context.Now - RecordOf(context)?.At >= context.Desired.Times.FailingBeforeChange;
-        if (stranded is not null && hasTried && context.Observed.UpgradeSnapshot is { IsOurs: true, LacksImage: true })
+        bool lacksImageToo = hasTried && context.Observed.UpgradeSnapshot is { IsOurs: true, LacksImage: true };
+        if (stranded is { Pod.LacksImage: true } && lacksImageToo)
             return Skip(upgrade, stranded);
         return AdvanceSnapshot(context, upgrade) is { IsPassive: false } step ? step : null;
     }
