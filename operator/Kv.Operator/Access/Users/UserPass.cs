@@ -160,9 +160,11 @@ internal sealed class UserPass(
         if (found.Users.Contains(name) && !WasCreatedByOperator(user, found))
             throw EtcdUser.NameTaken(name, "exists, and the operator did not create it");
 
+        var secret = new UserSecret(client, layout, user);
         (string? password, bool isRenewed, bool hadPassword, DateTimeOffset issuedAt) =
-            await new UserSecret(client, layout, user).KeepAsync(Issuer, clock.GetUtcNow(), cancellationToken);
-        if (hadPassword && password is null && found.Users.Contains(name))
+            await secret.KeepAsync(Issuer, clock.GetUtcNow(), cancellationToken);
+        bool losesPassword = hadPassword && password is null;
+        if (losesPassword && found.Users.Contains(name))
         {
             // The user no longer logs in with a password. Deleting the etcd user revokes the old password, and the user
             // is added again below.
@@ -172,8 +174,10 @@ internal sealed class UserPass(
 
         CheckedUser? lastCheck = memory.Of(user);
         bool isUpToDate = lastCheck is not null && lastCheck.Input == input && lastCheck.Password == (password ?? "");
-        if (!isUpToDate)
+        if (losesPassword || !isUpToDate)
             await EtcdUser.KeepAsync(store, found, user, password, isRenewed);
+        if (losesPassword)
+            await secret.ForgetPasswordAsync(cancellationToken);
 
         // IsEnforced says whether authentication is on, or will be at the end of this pass.
         string message = IsEnforced

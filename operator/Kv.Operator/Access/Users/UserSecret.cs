@@ -114,6 +114,7 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
         }
 
         // The annotation names the data key under which the password was last stored, and is absent without a password.
+        // It outlasts the password in the Secret until the store has revoked that password (ForgetPasswordAsync).
         _hadPassword = found?.GetAnnotation(Names.PasswordKey) is not null;
         bool isDated = DateTimeOffset.TryParse(
             found?.GetAnnotation(IssuedAt), CultureInfo.InvariantCulture, out DateTimeOffset issuedAt);
@@ -152,6 +153,15 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
             await client.PatchAsync(found, wanted, cancellationToken);
         return (password, password != oldPassword, _hadPassword, issuedAt);
     }
+
+    /// <summary>Removes the note that the user had a password from the KvUser's Secret. Call this method only once the
+    /// store no longer accepts that password, because the note makes later passes repeat a failed revocation.</summary>
+    public Task ForgetPasswordAsync(CancellationToken cancellationToken) =>
+        client.ModifyAsync<V1Secret>(
+            NameOf(user),
+            NamespaceOf(user),
+            secret => BelongsTo(secret, user) && secret.Metadata.Annotations!.Remove(Names.PasswordKey),
+            cancellationToken);
 
     private static string IdOf(V1KvUser user) => $"{user.Namespace()}/{user.Name()}";
 
@@ -244,8 +254,6 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
             secret.SetAnnotation(request, user.GetAnnotation(request));
         if (HasPassword)
             secret.SetAnnotation(Names.PasswordKey, KeyOf(Password));
-        else
-            secret.Metadata.Annotations!.Remove(Names.PasswordKey);
         if (NamespaceOf(user) == user.Namespace() && !secret.IsOwnedBy(user))
             secret.Metadata.OwnerReferences = [user.MakeOwnerReference()];
         return secret;
