@@ -29,6 +29,27 @@ public sealed class SnapshotCleanupTests : IAsyncLifetime
         Assert.Matches("^SnapshotDeleted ", _harness.Events[^1]);
     }
 
+    [Theory]
+    [InlineData("{")]
+    [InlineData("null")]
+    [InlineData("{}")]
+    public async Task A_deletion_Job_with_a_damaged_annotation_stops_no_snapshot(string annotation)
+    {
+        const string Key = "kvoperator.io/deleted-snapshot";
+        _harness.DoJobsFail = true;
+        _harness.Delete("one");
+        await _harness.StepAsync();
+        V1Job deletion = _harness.Api.All<V1Job>().Single(job => job.GetAnnotation(Key) is not null);
+        _harness.Api.Change<V1Job>(deletion.Name(), job => job.SetAnnotation(Key, annotation));
+        _harness.DoJobsFail = false;
+        _harness.Kept.Clear();
+
+        _harness.AddSnapshot(SnapshotHarness.ToS3());
+        await _harness.StepAsync();
+
+        Assert.Equal(SnapshotReport.Done, _harness.Only.Status.Phase);
+    }
+
     [Fact]
     public async Task A_failed_deletion_is_retried_after_a_restart_and_delays_a_snapshot_of_the_same_name()
     {

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
@@ -161,7 +162,7 @@ public sealed class DeletionWithoutFinalizer(
     {
         if (job.GetAnnotation(DeletedSnapshot) is { } json)
         {
-            string? origin = KubernetesJson.Deserialize<V1KvSnapshot>(json).Namespace();
+            string? origin = Parse(json)?.Namespace();
             return origin is not null && origin != job.Namespace();
         }
 
@@ -214,15 +215,29 @@ public sealed class DeletionWithoutFinalizer(
         client.GetAsync<V1KvCluster>(snapshot.Spec.Cluster, snapshot.Namespace(), cancellationToken);
 
     /// <summary>Returns the deleted KvSnapshot whose file a Job deletes, from the Job's annotation; null for any other
-    /// kind of Job.</summary>
+    /// kind of Job, and for a Job whose annotation is damaged.</summary>
     private static V1KvSnapshot? SnapshotOf(V1Job job)
     {
-        if (job.GetAnnotation(DeletedSnapshot) is not { } json)
+        if (job.GetAnnotation(DeletedSnapshot) is not { } json || Parse(json) is not { } snapshot)
             return null;
-        var snapshot = KubernetesJson.Deserialize<V1KvSnapshot>(json);
 
         // The Job's namespace replaces the stored one, so that a forged annotation cannot reach into other namespaces.
         snapshot.Metadata.NamespaceProperty = job.Namespace();
         return snapshot;
+    }
+
+    /// <summary>Reads the KvSnapshot from a Job's annotation. Returns null if the text is no complete KvSnapshot. Every
+    /// new snapshot looks at these Jobs first, so an exception would stop all snapshots of the namespace.</summary>
+    private static V1KvSnapshot? Parse(string json)
+    {
+        try
+        {
+            var snapshot = JsonSerializer.Deserialize<V1KvSnapshot>(json, KubernetesJson.Options);
+            return snapshot is { Metadata.Name: not null, Spec.Destination: not null } ? snapshot : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
     }
 }
