@@ -36,6 +36,12 @@ internal sealed class ClusterCleanup(IKubernetesClient client, ISnapshotEvents e
         V1PersistentVolumeClaim[] claims = [.. allClaims.Where(claim => IsToRelease(claim, layout))];
         foreach (V1PersistentVolumeClaim claim in claims.Where(claim => claim.DeletionTimestamp() is null))
             Publish(layout, await ReleaseAsync(layout, claim, reasonToKeep, cancellationToken));
+        if (reasonToKeep is null)
+        {
+            foreach (V1PersistentVolumeClaim log in allClaims.Where(each => IsLeftBehindLog(each, allClaims, layout)))
+                await client.DeleteAsync(log, cancellationToken);
+        }
+
         if (pods.Length + claims.Length > 0)
             return false;
         Publish(layout, new ClusterAction.RemoveFinalizer("The cluster was deleted. Cleanup is complete."));
@@ -58,6 +64,23 @@ internal sealed class ClusterCleanup(IKubernetesClient client, ISnapshotEvents e
         // recognized because the claim UID in its annotation is not its own.
         bool isRestored = ClaimHome.Read(claim) is { } home && home.Uid != claim.Uid();
         return !isRestored;
+    }
+
+    /// <summary>Whether a claim holds the write-ahead log of a member whose data claim is gone. An attempt that fails
+    /// between the deletions of a member's two claims leaves such a claim behind.</summary>
+    private static bool IsLeftBehindLog(
+        V1PersistentVolumeClaim claim, IEnumerable<V1PersistentVolumeClaim> allClaims, ClusterLayout layout)
+    {
+        if (ClusterLayout.MemberOfLog(claim.Name()) is not { } member || claim.DeletionTimestamp() is not null)
+            return false;
+        if (claim.GetAnnotation(Names.ClusterUid) != layout.Uid || claim.GetLabel(Names.Retained) is not null)
+            return false;
+
+        // A claim that is newer than the cluster's deletion comes from a backup tool, which may yet restore the data
+        // claim too.
+        if (claim.CreationTimestamp() > layout.Cluster.DeletionTimestamp())
+            return false;
+        return allClaims.All(each => each.Name() != ClusterLayout.VolumeNameOf(member));
     }
 
     /// <summary>Deletes a claim of a deleted KvCluster together with its member's log claim, or labels the claim as
