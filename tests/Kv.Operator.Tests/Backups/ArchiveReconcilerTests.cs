@@ -34,6 +34,20 @@ public sealed class ArchiveReconcilerTests
         Assert.Empty(site.World.Cluster.Status.Conditions!);
     }
 
+    [Fact]
+    public async Task Turning_the_trials_off_ends_a_running_trial()
+    {
+        using var site = new Site(new SnapshotHarness { AreJobsStuck = true });
+        await site.StepAsync();
+        Assert.Equal(site.Status.TrialJob, Assert.Single(site.World.Api.All<V1Job>()).Name());
+
+        site.Change(cluster => cluster.Spec.Archive!.VerifyEvery = "never");
+        await site.StepAsync();
+
+        Assert.Empty(site.World.Api.All<V1Job>());
+        Assert.Null(site.Status.TrialJob);
+    }
+
     [Theory]
     [InlineData("none", "5376Mi/")]
     [InlineData("5376Mi/", "5376Mi/5376Mi")] // A LimitRange has a lower default limit.

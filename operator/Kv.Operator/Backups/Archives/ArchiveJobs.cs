@@ -38,11 +38,15 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
     public async Task<FolderStep> VerifyAsync(
         ClusterLayout layout, KvArchiveStatus status, ArchiveKeys keys, bool mayRun, CancellationToken token)
     {
-        // Without spec.archive.verifyEvery, no trial runs. The settings hash below includes Secret.Held, which lists
-        // the public keys for which the cluster's Secret has a private key. If the hash changes, a running trial is
-        // canceled, and the last result no longer counts.
+        // Without spec.archive.verifyEvery, no trial runs.
         if (DurationText.Parse(layout.Spec.Archive!.VerifyEvery) is not { } every)
+        {
+            await CancelAsync(layout, status, token);
             return new FolderStep(null);
+        }
+
+        // The settings hash includes Secret.Held, which lists the public keys for which the cluster's Secret has a
+        // private key. If the hash changes, a running trial is canceled, and the last result no longer counts.
         var last = StoredTrialRestore.Read(layout.Cluster);
         string settings = ShortHash.Of(string.Join('\n', [keys.Target.Hash, .. keys.Secret.Held ?? ["none"]]));
         if (settings != status.TrialSettings)
