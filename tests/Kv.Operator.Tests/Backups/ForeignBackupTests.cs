@@ -78,6 +78,22 @@ public sealed class ForeignBackupTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_search_that_was_killed_is_not_blamed_on_the_image()
+    {
+        _harness.CannotStart = pod => pod.Containers[0].Args[1] == "latest";
+        StartEmpty(areObjectsLeft: false);
+        await _harness.StepAsync();
+        V1Job job = _harness.Api.All<V1Job>().Single(each => each.Name().EndsWith("-list", StringComparison.Ordinal));
+        V1Pod search = _harness.Api.All<V1Pod>().Single(pod => pod.IsOwnedBy(job));
+
+        var killed = new V1ContainerState { Terminated = new() { ExitCode = 137, Reason = "OOMKilled" } };
+        _harness.Api.Change<V1Pod>(search.Name(), pod => pod.Status.ContainerStatuses[0].State = killed);
+        await _harness.StepAsync();
+
+        Assert.Contains("ran out of memory", Condition!.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_search_gets_its_three_minutes_after_a_slow_node_and_never_counts_as_none_found()
     {
         _harness.CannotStart = pod => pod.Containers[0].Args[1] == "latest";

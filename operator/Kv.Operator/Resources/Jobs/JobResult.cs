@@ -15,6 +15,9 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
 {
     private const string ErrorPrefix = "Error: ";
 
+    /// <summary>A container that a signal has ended gets this number plus the signal's as its exit code.</summary>
+    private const int SignalExitBase = 128;
+
     private static readonly JsonSerializerOptions MessageOptions = new() { PropertyNameCaseInsensitive = true };
 
     /// <summary>Whether the kv-node container has exited with code 0 in one of the Job's pods. The Job's own status
@@ -43,6 +46,10 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
     /// <summary>Whether the kv-node container has exited, with any exit code, in one of the Job's pods. An evicted pod
     /// that the Job will replace does not count.</summary>
     public bool HasEnded { get; private init; }
+
+    /// <summary>Whether a signal has ended the kv-node container in one of the Job's pods, for example because the
+    /// container ran out of memory. An evicted pod counts as it does for <see cref="HasEnded"/>.</summary>
+    public bool WasKilled { get; private init; }
 
     /// <summary>The kind of error that kv-node reported most recently, or null if kv-node has reported no
     /// error.</summary>
@@ -93,6 +100,7 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
             RunningSince = own.Where(pod => pod.DeletionTimestamp() is null)
                 .Max(pod => StateOf(pod)?.Running?.StartedAt),
             HasEnded = counted.Any(pod => StateOf(pod)?.Terminated is not null),
+            WasKilled = counted.Any(pod => StateOf(pod)?.Terminated?.ExitCode > SignalExitBase),
             Failure = error?.FailureOf(job),
             OtherOwner = error?.OtherOwner(),
             LingeringPod = own.FirstOrDefault(IsLingering),
