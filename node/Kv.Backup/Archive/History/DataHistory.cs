@@ -112,9 +112,12 @@ public sealed class DataHistory(ArchiveContents contents)
     /// <summary>Returns the link to the earlier cluster whose writes a timeline lacks because its data began empty.
     /// </summary>
     /// <returns>Null if the data did not begin empty after another cluster, or if that is not known.</returns>
-    public DataLink? EmptyStartOf(TimelineRecord timeline) => Walk(timeline, followsData: true)
-        .FirstOrDefault(each => each.Continues is { Kind: LinkKind.Empty } link && !RunsBeside(link.ClusterId, each))
-        ?.Continues;
+    public DataLink? EmptyStartOf(TimelineRecord timeline)
+    {
+        bool BeganEmpty(TimelineRecord each) =>
+            each.Continues is { Kind: LinkKind.Empty } link && !ClustersBeside(each, [link.ClusterId]).Any();
+        return Walk(timeline, followsData: true).FirstOrDefault(BeganEmpty)?.Continues;
+    }
 
     /// <summary>Returns the link of the latest promotion in the place where a timeline's cluster serves.</summary>
     /// <returns>Null if there was no promotion, or if that is not known.</returns>
