@@ -95,6 +95,36 @@ public sealed class SourceFateTests
         MustReport(north, StandbyState.OtherCluster, new(FateKind.Replaced, west.ClusterId, Timeline: null));
     }
 
+    [Fact]
+    public async Task A_standby_that_restarts_without_its_bucket_still_knows_the_fate()
+    {
+        await using var group = new SiteGroup();
+        Site east = await group.AddSourceAsync();
+        Site west = await group.AddStandbyAsync(east);
+        await group.RestoreTimelineAsync(east, timeline: 1);
+
+        west.Standby!.Crash();
+        west.Standby.Asks = _ => throw new IOException("the bucket is down");
+        await west.Standby.StepAsync();
+
+        MustReport(west, StandbyState.Failing, new(FateKind.Restored, east.ClusterId, Timeline: 2));
+    }
+
+    [Fact]
+    public async Task A_source_that_was_recovered_from_a_survivor_is_reported_as_rebuilt()
+    {
+        await using var group = new SiteGroup();
+        Site east = await group.AddSourceAsync();
+        Site west = await group.AddStandbyAsync(east);
+
+        east.World.Cluster.Force(east.World.Cluster.Leader!.Id.Value, minRevision: 1000);
+        await group.PassAsync();
+
+        Assert.Equal(LinkKind.Rebuild, east.World.Progress!.Timeline.Continues?.Kind);
+        MustReport(west, StandbyState.SourceRestored, new(FateKind.Rebuilt, east.ClusterId, Timeline: 2));
+        await MustFollowAsync(group, west, timeline: 2);
+    }
+
     private static void MustReport(Site site, StandbyState state, SourceFate fate) =>
         Assert.Equal((state, fate), (site.Standby!.Status.State, site.Standby.Status.Fate));
 

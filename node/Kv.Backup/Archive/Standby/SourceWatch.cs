@@ -14,10 +14,10 @@ internal sealed class SourceWatch(ArchiveFolder folder, TimeProvider clock)
     private volatile Listing? _listing;
     private long? _probedAt;
 
-    /// <summary>What has become of the cluster that wrote the timeline; null if nothing has, or if this class has not
-    /// looked at that timeline yet. Thread-safe.</summary>
-    public SourceFate? FateOf(TimelineRecord held) =>
-        _listing is { } listing && listing.Timeline == held.Id ? listing.Fate : null;
+    /// <summary>What has become of the cluster whose data the standby holds; null if nothing has. Until the archive has
+    /// been listed, the result is the fate that the standby has saved. Thread-safe.</summary>
+    public SourceFate? FateOf(StandbyRecord held) =>
+        _listing is { } listing && listing.Timeline == held.Timeline.Id ? listing.Fate : held.Status.Fate;
 
     /// <summary>Looks for news, if it is time to. After a failure, call it again.</summary>
     public async Task StepAsync(TimelineRecord held, CancellationToken token)

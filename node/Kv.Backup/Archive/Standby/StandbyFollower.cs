@@ -78,7 +78,9 @@ public sealed class StandbyFollower(
     {
         try
         {
-            if (_held is not { IsPromoted: true } && await AdvanceAsync(cancellationToken))
+            bool hasAdvanced = _held is not { IsPromoted: true } && await AdvanceAsync(cancellationToken);
+            SaveFate();
+            if (hasAdvanced)
             {
                 (_finding, _isAtEnd, _heardAt) = (null, false, clock.GetTimestamp());
                 _surveyed = (_heardAt, TimeSpan.Zero);
@@ -103,9 +105,16 @@ public sealed class StandbyFollower(
     // Such a cluster says something about the source only once the source itself has stopped writing.
     private SourceFate? FateOf(StandbyRecord held)
     {
-        SourceFate? fate = _watch.FateOf(held.Timeline);
+        SourceFate? fate = _watch.FateOf(held);
         bool mayRunBeside = fate?.Kind is FateKind.StartedEmpty or FateKind.Unknown;
         return mayRunBeside && !(IsOverdue && _isAtEnd) ? null : fate;
+    }
+
+    // A standby that restarts while its bucket is out of reach must still know that its data is out of date.
+    private void SaveFate()
+    {
+        if (_held is { IsPromoted: false } held && _watch.FateOf(held) is var fate && fate != held.Status.Fate)
+            Save(held with { Status = held.Status with { Fate = fate } });
     }
 
     private static StandbyState StateOf(Exception fault) => fault switch
