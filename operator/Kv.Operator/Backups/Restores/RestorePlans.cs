@@ -55,18 +55,25 @@ internal static class RestorePlans
         string? moreRecent = RestoreChecks.MoreRecentThan(context.View, name);
         string[] silent = [.. survivors.Where(each => each.Answer is null).Select(each => each.Name)];
 
+        string revision = answer is null ? "" : $", at revision {answer.Revision}";
+        string? aheadWarning = moreRecent is null ? null : $"{moreRecent} has a more recent log.";
+        string? silentWarning =
+            silent is [] ? null : $"The log of {string.Join(" and ", silent)} could not be compared.";
+        string? revisionWarning = answer switch
+        {
+            null => MayKeepRevision,
+            { LastEntry: null } => KeepsRevision,
+            _ => null,
+        };
         var summary = new PlanSummary(
-            $"The cluster will be rebuilt from {name}{(answer is null ? "" : $", at revision {answer.Revision}")}.",
+            $"The cluster will be rebuilt from {name}{revision}.",
             $"Writes that never reached {name} will be lost, even acknowledged ones.",
             "The volumes of the other members are kept.")
         {
             Warnings =
             [
-                moreRecent is null ? null : $"{moreRecent} has a more recent log.",
-                silent.Length == 0 ? null : $"The log of {string.Join(" and ", silent)} could not be compared.",
-                "If the other members can come back, wait for them instead.",
-                answer is null ? MayKeepRevision : null,
-                answer is { LastEntry: null } ? KeepsRevision : null,
+                aheadWarning, silentWarning, "If the other members can come back, wait for them instead.",
+                revisionWarning,
             ],
         };
         return Offer(context, summary, answer?.Revision, RestoreAdmission.BasisOf(context, name));

@@ -90,8 +90,9 @@ internal sealed class StandbyMover(IKubernetesClient client, ISnapshotEvents eve
     private static bool IsGivenUp(ClusterLayout layout, StandbyStatus? report)
     {
         bool isNamed = report is { Revision: not null, ClusterId: { } held } && held == layout.Spec.Standby?.SetAside;
-        return isNamed && report!.Fate?.Kind != FateKind.StartedEmpty &&
-            report.State is StandbyState.OtherCluster or StandbyState.SourceRestored or StandbyState.NoArchive;
+        if (!isNamed || report!.Fate?.Kind == FateKind.StartedEmpty)
+            return false;
+        return report.State is StandbyState.OtherCluster or StandbyState.SourceRestored or StandbyState.NoArchive;
     }
 
     /// <summary>Gives the standby a new volume, in two passes, because the status must stop describing the old volume
