@@ -4,7 +4,6 @@ using Kv.Plugin.EarlierReleases;
 using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
-using Kv.Plugin.Sites;
 
 namespace Kv.Plugin.Clusters;
 
@@ -153,8 +152,8 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
             screen.Fact("Restorable", "not reported yet");
         foreach (JsonNode timeline in cluster.Status.Items(StatusField.ArchiveEarlierTimelines).Reverse())
             screen.Fact("", WindowOf(timeline));
-        if (EarlierArchive.Of(cluster) is { } earlier)
-            screen.Fact("", $"earlier moments, as far as {earlier.Title} still has them");
+        if (cluster.Id != "" && cluster.Spec.At(SpecField.StandbyDestination) is not null)
+            screen.Fact("", "earlier moments, as far as the old source's archive, in spec.standby, still has them");
         WriteOldVolumes();
     }
 

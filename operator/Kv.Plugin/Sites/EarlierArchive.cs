@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Kv.Plugin.Clusters;
-using Kv.Plugin.Commands;
 using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 

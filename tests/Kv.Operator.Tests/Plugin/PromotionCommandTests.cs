@@ -33,7 +33,7 @@ public sealed class PromotionCommandTests : IDisposable
     [Theory]
     [InlineData("promote west --force")]
     [InlineData("switchover east --to-cluster=west")]
-    public async Task The_clients_are_told_to_move_although_a_member_cannot_start(string command)
+    public async Task The_command_says_to_move_the_clients_although_a_member_cannot_start(string command)
     {
         (int code, string output, string error) = await _kubectl.RunPluginAsync($"{command} --yes --wait-minutes=1");
 

@@ -1,6 +1,6 @@
 using Kv.Plugin.EarlierReleases;
 
-namespace Kv.Plugin.Commands;
+namespace Kv.Plugin.Sites;
 
 /// <summary>Why a Job that reads an archive has ended without a result.</summary>
 /// <param name="Text">The cause, as a clause for an error message.</param>
