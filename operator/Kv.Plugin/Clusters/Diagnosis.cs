@@ -197,9 +197,13 @@ internal static class Diagnosis
         if (type == ConditionTypes.Promotable && reason == cluster.FollowingReason)
             return true;
 
-        // The status shows the warning of EarlierLife instead.
-        if (type == ConditionTypes.ForeignBackups && EarlierLife.Of(cluster) is not null)
-            return true;
+        // Either the status shows the warning of EarlierLife instead, or the earlier cluster's snapshots are out of
+        // date, because this cluster has since been restored, promoted or replaced.
+        if (type == ConditionTypes.ForeignBackups)
+        {
+            bool hasMovedOn = cluster.IsOutOfService || cluster.Status.At(StatusField.LastRecoveryNumber) is not null;
+            return hasMovedOn || EarlierLife.Of(cluster) is not null;
+        }
 
         bool isIdleOnPurpose = cluster.IsAsleep || cluster.IsStandby;
         if (isIdleOnPurpose && reason is Reasons.Suspended or Reasons.Standby)

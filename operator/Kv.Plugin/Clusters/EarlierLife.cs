@@ -17,9 +17,12 @@ internal sealed record EarlierLife(ClusterView Cluster, JsonNode? Timeline)
     public string ClusterId => Timeline.Text(TimelineField.ClusterId);
 
     /// <summary>Returns null if the cluster did not begin empty beside such backups, or has been restored since.
+    /// The result is also null for a cluster that has handed over to another site, which has the newest writes.
     /// </summary>
     public static EarlierLife? Of(ClusterView cluster)
     {
+        if (cluster.IsOutOfService)
+            return null;
         if (cluster.Status.At(StatusField.ArchiveEarlierLife) is { } reported)
             return new EarlierLife(cluster, reported);
 

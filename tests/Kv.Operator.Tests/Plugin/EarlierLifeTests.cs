@@ -46,11 +46,16 @@ public sealed class EarlierLifeTests
         Assert.DoesNotMatch("(?s)healthy|Warning: .*Warning: ", screen);
     }
 
+    [Fact]
+    public void A_cluster_from_copied_volumes_is_healthy_beside_foreign_snapshots() => Assert.Matches(
+        "(?s)ready\nThe cluster is healthy.*Warning: ForeignBackups",
+        StatusOf("\"copiedAt\": \"2026-01-31T14:00:00Z\"", hasForeignBackups: true, null));
+
     [Theory]
     [InlineData("\"lastRecovery\": { \"number\": 1 }")]
-    [InlineData("\"copiedAt\": \"2026-01-31T14:00:00Z\"")]
-    public void A_cluster_that_has_its_data_is_healthy_beside_foreign_snapshots(string origin) => Assert.Matches(
-        "(?s)ready\nThe cluster is healthy.*Warning: ForeignBackups", StatusOf(origin, hasForeignBackups: true, null));
+    [InlineData($$""" "archive": { "replaced": true, "earlierTimelines": [{{Timeline}}] } """)]
+    public void A_cluster_that_was_restored_or_replaced_gets_no_advice_to_restore_older_data(string fields) =>
+        Assert.DoesNotMatch("ForeignBackups|kv restore", StatusOf(fields, hasForeignBackups: true, null));
 
     [Theory]
     [InlineData(null, "root-login")]

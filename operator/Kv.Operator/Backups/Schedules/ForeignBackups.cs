@@ -100,7 +100,11 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
         // or repaired since.
         bool isRepeatedDaily = stored.Result is not (ForeignSearch.NoResult or ForeignSearch.NoneFound);
         bool isRecent = clock.GetUtcNow().UtcDateTime - checkedAt < BetweenChecks;
-        bool isDue = (isRepeatedDaily && !isRecent) || IsUndecided(layout);
+
+        // After a restore or a promotion, the advice to restore the snapshots that were found is out of date.
+        bool hasRecoveredSince =
+            stored.Result == ForeignSearch.Found && cluster.Status?.LastRecovery?.StartedAt > checkedAt;
+        bool isDue = (isRepeatedDaily && !isRecent) || hasRecoveredSince || IsUndecided(layout);
         if (!isDue)
             return unchanged;
 
@@ -183,6 +187,8 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
             ? "To get that data back, create a KvCluster with spec.bootstrap.fromSnapshot."
             : "If that cluster had an archive, restore the timeline that status.archive.earlierTimelines lists for " +
                 "it, which has later writes. Otherwise create a KvCluster with spec.bootstrap.fromSnapshot.";
+        if (cluster.Status.LastRecovery is not null)
+            wayBack = "This cluster has been restored or promoted since it began, so it may not need that data.";
         string problem = cluster.Status.CopiedAt is null
             ? "holds snapshots of an earlier cluster with this name, but this cluster did not start from them. " +
                 $"{newest} {wayBack}"
