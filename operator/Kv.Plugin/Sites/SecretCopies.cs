@@ -28,6 +28,7 @@ internal sealed class SecretCopies(SiteReader sites, ClusterView source, string 
         await AddCredentialsAsync(mayRename, credentials);
         await AddIdentityAsync(mayRename);
         await AddAuthorityAsync();
+        await AddRootLoginAsync();
         foreach (string user in UsersWithOwnCertificates())
         {
             (string original, string copy) = ($"{source.Name}-user-{user}-tls", $"{name}-user-{user}-tls");
@@ -127,6 +128,14 @@ internal sealed class SecretCopies(SiteReader sites, ClusterView source, string 
         }
 
         _copies.Add(copy);
+    }
+
+    // The standby's data has the user root with the password that the source's operator has generated. That password is
+    // only in a Secret at the source's site, so it would be lost together with that site.
+    private async Task AddRootLoginAsync()
+    {
+        if (await sites.ReadOriginalAsync(Secret, $"{source.Name}-root-login") is { } original)
+            _copies.Add(await sites.CompareAsync(Secret, original, $"{name}-root-login", "the password of root"));
     }
 
     private IEnumerable<string> UsersWithOwnCertificates()
