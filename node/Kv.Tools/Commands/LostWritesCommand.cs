@@ -43,7 +43,9 @@ internal sealed class LostWritesCommand(JobCommand job, ArchiveSource source, Fu
             KeepsValues = parsed.GetValue<string>("--write-out") == "json",
         };
         var report = new ChangeReport(history, job.Error);
-        await job.Error.WriteLineAsync($"The new site has the cluster {clusterId} up to revision {after}.");
+        await job.Error.WriteLineAsync(parsed.GetValue(_after) is null
+            ? $"The new site has the cluster {clusterId} up to revision {after}."
+            : $"These are the writes of the cluster {clusterId} after revision {after}.");
         await report.NoteAsync(archive.Contents.NewestLoss?.Message);
 
         long searched = after;
@@ -112,8 +114,8 @@ internal sealed class LostWritesCommand(JobCommand job, ArchiveSource source, Fu
         foreach (Timeline timeline in restored)
         {
             await job.Error.WriteLineAsync(
-                $"The source was restored later, and may have taken more writes. To list them, pass {_cluster.Name}="
-                + $"{timeline.Record!.ClusterId} {_after.Name}={timeline.Bases[0].Revision}.");
+                "The source was restored or installed again later, and may have taken more writes. To list them, pass "
+                + $"{_cluster.Name}={timeline.Record!.ClusterId} {_after.Name}={timeline.Bases[0].Revision}.");
         }
 
         return restored.Length > 0;

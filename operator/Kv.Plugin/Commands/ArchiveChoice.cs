@@ -97,7 +97,8 @@ internal sealed class ArchiveChoice(Invocation run, ClusterView cluster, Archive
         ArchiveMoment pinned = moment with { Timeline = (int?)point.Number("timeline") };
         if (moment.DeletedKey is null)
             return pinned;
-        run.Screen.Line(ArchiveMoment.EarlierDeletionWarning, Tone.Warning);
+        if (point.Text("warning") == "")
+            run.Screen.Line(ArchiveMoment.EarlierDeletionWarning, Tone.Warning);
         return pinned with { DeletedKey = null, Revision = point.Number("revision") };
     }
 

@@ -54,7 +54,9 @@ internal static class UndoCommand
             (listing, failure) = await RunJobAsync(job, flags);
             if (failure is not null)
                 throw new PluginException($"nothing was written, because {earlier.Explain(failure)}");
-            if (moment.DeletedKey is not null)
+
+            // An image of this release gives the same warning itself.
+            if (moment.DeletedKey is not null && listing.Point.Text("warning") == "")
                 run.Screen.Line(ArchiveMoment.EarlierDeletionWarning, Tone.Warning);
         }
 

@@ -44,8 +44,11 @@ internal sealed record EarlierArchive(SourceArchive Location, EarlierCluster Clu
         string cause = error.Text.TrimEnd('.');
         if (error.MayBeInOlderArchive)
             return $"the moment is neither in the cluster's own archive nor in {Title}: {cause}";
-        return $"{Title} has the moments before the promotion, but the Job cannot read it: {cause}. Check the " +
-            "destination and the Secrets in spec.standby. If the archive has moved, name its new place there. If it " +
+        string secret = SiteBucket.StoreOf(Location.Destination).Text(StoreField.CredentialsSecret);
+        string credentials = secret == "" ? "the credentials" : $"the Secret {secret}";
+        return $"{Title} has the moments before the promotion, but the Job cannot read it: {cause}. Check " +
+            $"{credentials}, and the destination in spec.standby. " +
+            "If the archive has moved, name its new place there. If it " +
             "is lost, restore one of the old source's snapshots into a new cluster";
     }
 }

@@ -102,7 +102,7 @@ public sealed class DataHistoryTests
         restores.Failure = """{"error":"access denied","reason":"Other"}""";
         await pair.UntilAsync(() => restores["back"].Status.Phase == RestorePhase.Failed);
 
-        Assert.Matches(@"demo\.archive/.*correct spec\.standby.*access denied", restores["back"].Status.Message);
+        Assert.Matches(@"demo\.archive/.*access denied.*correct spec\.standby", restores["back"].Status.Message);
     }
 
     [Fact]

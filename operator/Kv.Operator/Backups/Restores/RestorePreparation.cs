@@ -198,11 +198,12 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
             case JobState.Running running:
                 return Filling(member, $", from the archive before the promotion, {url}{running.Suffix}");
             case JobState.Failed failed:
+                string secret = StoreAccess.Of(followed.Destination).Secret is { } name ? $" or the Secret {name}" : "";
                 return RestoreStep.Fail(
                     $"The moment is not in this cluster's archive, and could not be restored from {url}, the archive " +
-                    "from before the promotion. If that archive has moved, or has other credentials, correct " +
-                    "spec.standby and try again. status.archive shows the moments after the promotion. The cause " +
-                    $"is: {failed.Cause}");
+                    $"from before the promotion: {failed.Cause.TrimEnd('.')}. If that archive could not be read, " +
+                    $"correct spec.standby{secret}, and try again. Otherwise choose another moment. status.archive " +
+                    "shows the moments after the promotion");
             default:
                 return JobResult.Parse<ArchivePoint>(((JobState.Done)job).Output) is { } point
                     ? RestorePlans.OfArchive(context, point, url)

@@ -83,7 +83,11 @@ internal sealed class BucketTrials(IKubernetesClient client, TimeProvider clock)
 
         // The command "kubectl kv standby" waits while the status shows the following message.
         if (outcome.Output is null)
-            return "A Job tries whether the source's archive can be marked.";
+        {
+            return "A Job tries whether the source's archive can be marked, which lets a replaced source stop by " +
+                "itself. A promotion need not wait for that test.";
+        }
+
         if (!SourceNotice.Stops(outcome.Output))
         {
             return $"The Secret {StandbyPod.IdentityOf(layout)} has no key with which to sign the mark that tells " +
