@@ -224,7 +224,7 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
     private void WriteSource()
     {
         string id = cluster.SourceId == "" ? "" : $" (cluster {cluster.SourceId})";
-        string store = SiteBucket.Describe(cluster.Spec.At(SpecField.StandbyDestination));
+        string store = Destinations.Describe(cluster.Spec.At(SpecField.StandbyDestination));
         screen.Fact("Source", $"{SourceTitle}{id}, through its archive in {store}");
         screen.Fact(
             "Replayed",

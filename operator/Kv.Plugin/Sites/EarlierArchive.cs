@@ -44,7 +44,7 @@ internal sealed record EarlierArchive(SourceArchive Location, EarlierCluster Clu
         string cause = error.Text.TrimEnd('.');
         if (error.MayBeInOlderArchive)
             return $"the moment is neither in the cluster's own archive nor in {Title}: {cause}";
-        string secret = SiteBucket.StoreOf(Location.Destination).Text(StoreField.CredentialsSecret);
+        string secret = Destinations.StoreOf(Location.Destination).Text(StoreField.CredentialsSecret);
         string credentials = secret == "" ? "the credentials" : $"the Secret {secret}";
         return $"{Title} has the moments before the promotion, but the Job cannot read it: {cause}. Check " +
             $"{credentials}, and the destination in spec.standby. " +

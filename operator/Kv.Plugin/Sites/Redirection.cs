@@ -70,7 +70,7 @@ internal sealed record Redirection(RedirectionWay Way, bool KeepsFolder)
     public IEnumerable<string> Describe(ClusterView source, ClusterView standby)
     {
         yield return $"Result: {standby.Arguments} will follow {source.Arguments}, which is the cluster {source.Id}, " +
-            $"through the archive in {SiteBucket.Describe(source.ArchiveDestination)}.";
+            $"through the archive in {Destinations.Describe(source.ArchiveDestination)}.";
         string data =
             $"the cluster {standby.SourceId} up to revision {standby.Status.Text(StatusField.StandbyRevision)}";
         if (Way == RedirectionWay.InPlace)
@@ -104,6 +104,6 @@ internal sealed record Redirection(RedirectionWay Way, bool KeepsFolder)
         // endpoints. The latter is assumed if the standby has seen its source go on in a later timeline.
         bool seesLaterTimeline =
             standby.FollowingReason is Reasons.SourceRestored or Reasons.SourceRebuilt or nameof(StandbyState.Gap);
-        return SiteBucket.IsSame(followed, source.ArchiveDestination) || seesLaterTimeline;
+        return Destinations.IsSame(followed, source.ArchiveDestination) || seesLaterTimeline;
     }
 }

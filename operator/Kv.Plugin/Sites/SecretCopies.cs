@@ -35,7 +35,8 @@ internal sealed class SecretCopies(SiteReader sites, ClusterView source, string 
             _copies.Add(await sites.CompareAsync(Secret, original, copy, $"the certificate of {user}"));
         }
 
-        string ofBucket = SiteBucket.StoreOf(ClusterView.ArchiveDestinationIn(spec)).Text(StoreField.CredentialsSecret);
+        string ofBucket =
+            Destinations.StoreOf(ClusterView.ArchiveDestinationIn(spec)).Text(StoreField.CredentialsSecret);
         foreach ((string kind, string named) in Of(spec).Where(each => each.Kind is Secret or ConfigMap))
         {
             if (_copies.Exists(each => each.Kind == kind && each.Name == named))
@@ -57,8 +58,8 @@ internal sealed class SecretCopies(SiteReader sites, ClusterView source, string 
 
     private async Task AddCredentialsAsync(bool mayRename, string? given)
     {
-        JsonObject? store = SiteBucket.StoreOf(spec.At(SpecField.StandbyDestination));
-        string original = SiteBucket.StoreOf(source.ArchiveDestination).Text(StoreField.CredentialsSecret);
+        JsonObject? store = Destinations.StoreOf(spec.At(SpecField.StandbyDestination));
+        string original = Destinations.StoreOf(source.ArchiveDestination).Text(StoreField.CredentialsSecret);
         if (mayRename && given is not null)
             store?[StoreField.CredentialsSecret] = given;
         if (store.Text(StoreField.CredentialsSecret) is not { Length: > 0 } wanted)

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Kv.Plugin.Clusters;
 using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 
@@ -9,36 +10,7 @@ namespace Kv.Plugin.Sites;
 /// <param name="changes">The new values, by the name of the bucket's field. An empty value removes the field.</param>
 internal sealed class SiteBucket(IReadOnlyDictionary<string, string> changes)
 {
-    private static readonly string[] Kinds =
-        [DestinationField.S3, DestinationField.Gcs, DestinationField.Azure, DestinationField.Claim];
-
     public bool IsGiven => changes.Count > 0;
-
-    /// <summary>Whether two destinations are in the same bucket or claim, whatever their credentials.</summary>
-    public static bool IsSame(JsonNode? one, JsonNode? other)
-    {
-        string[] fields =
-            [StoreField.Bucket, StoreField.Endpoint, StoreField.Account, StoreField.Container, StoreField.ClaimName];
-        return one is not null && KindOf(one) == KindOf(other) &&
-            fields.All(field => StoreOf(one).Text(field).TrimEnd('/') == StoreOf(other).Text(field).TrimEnd('/'));
-    }
-
-    public static string KindOf(JsonNode? destination) =>
-        Array.Find(Kinds, kind => destination.At(kind) is not null) ?? DestinationField.S3;
-
-    /// <summary>Returns the part of a destination that names its bucket or PVC, such as the field s3.</summary>
-    public static JsonObject? StoreOf(JsonNode? destination) => destination.At(KindOf(destination)) as JsonObject;
-
-    public static string Describe(JsonNode? destination)
-    {
-        string kind = KindOf(destination);
-        JsonObject? store = StoreOf(destination);
-        if (kind == DestinationField.Claim)
-            return $"the PVC {store.Text(StoreField.ClaimName)}";
-        if (kind == DestinationField.Azure)
-            return $"the container {store.Text(StoreField.Account)}/{store.Text(StoreField.Container)}";
-        return $"the bucket {store.Text(StoreField.Bucket)}";
-    }
 
     /// <summary>Makes a destination use the new site's bucket. The destination keeps its encryption and
     /// compression.</summary>
@@ -49,7 +21,7 @@ internal sealed class SiteBucket(IReadOnlyDictionary<string, string> changes)
         if (destination.Remove(DestinationField.Claim))
             destination[DestinationField.S3] = new JsonObject();
 
-        string kind = KindOf(destination);
+        string kind = Destinations.KindOf(destination);
         JsonNode store = destination[kind]!;
         foreach ((string field, string value) in changes)
         {

@@ -44,9 +44,9 @@ internal sealed record SourceArchive(JsonNode Destination, string Namespace, str
         _ => $"file://{MountPath}/{KeyBelow(StoreField.Path, "")}",
     };
 
-    private string Kind => SiteBucket.KindOf(Destination);
+    private string Kind => Destinations.KindOf(Destination);
 
-    private JsonNode? Store => SiteBucket.StoreOf(Destination);
+    private JsonNode? Store => Destinations.StoreOf(Destination);
 
     /// <summary>Returns the archive that a promoted cluster followed while it was a standby.</summary>
     public static SourceArchive FollowedBy(ClusterView promoted)

@@ -52,7 +52,7 @@ internal sealed record StandbyPlan(ClusterView Source, ClusterView Target, Targe
         TargetKind.NewSite =>
         [
             $"Result: {Target.Arguments} will be a new standby of {Source.Arguments}, with the same settings. It " +
-                $"follows the archive in {SiteBucket.Describe(Source.ArchiveDestination)}.",
+                $"follows the archive in {Destinations.Describe(Source.ArchiveDestination)}.",
             "Kept: The source does not change.",
         ],
         TargetKind.OldSource =>

@@ -32,7 +32,7 @@ internal static class StandbySpecs
         // If the source copies its snapshots to the new site's bucket, the new site copies its own snapshots to the
         // source's bucket.
         if (bucket.IsGiven &&
-            SiteBucket.IsSame(spec.At(SpecField.SnapshotsCopyTo), spec.At(SpecField.SnapshotsDestination)))
+            Destinations.IsSame(spec.At(SpecField.SnapshotsCopyTo), spec.At(SpecField.SnapshotsDestination)))
         {
             spec.SetAt(SpecField.SnapshotsCopyTo, source.Spec.At(SpecField.SnapshotsDestination)!.DeepClone());
         }
@@ -92,10 +92,10 @@ internal static class StandbySpecs
     {
         JsonNode? earlier = target.Spec.At(SpecField.Standby);
         JsonObject standby = Following(source, target, settingsFrom: earlier);
-        if (SiteBucket.IsSame(earlier.At(StandbyField.Destination), source.ArchiveDestination) &&
-            SiteBucket.StoreOf(earlier.At(StandbyField.Destination))?[StoreField.CredentialsSecret] is { } secret)
+        if (Destinations.IsSame(earlier.At(StandbyField.Destination), source.ArchiveDestination) &&
+            Destinations.StoreOf(earlier.At(StandbyField.Destination))?[StoreField.CredentialsSecret] is { } secret)
         {
-            SiteBucket.StoreOf(standby[StandbyField.Destination])![StoreField.CredentialsSecret] = secret.DeepClone();
+            Destinations.StoreOf(standby[StandbyField.Destination])![StoreField.CredentialsSecret] = secret.DeepClone();
         }
 
         JsonNode? account =

@@ -14,9 +14,9 @@ internal static class StandbyWarnings
     public static IEnumerable<string> Of(StandbyPlan plan, StandbyChoices choices, IReadOnlyList<string> surplusUsers)
     {
         JsonNode? own = ClusterView.ArchiveDestinationIn(plan.Spec);
-        if (SiteBucket.IsSame(own, plan.Source.ArchiveDestination))
+        if (Destinations.IsSame(own, plan.Source.ArchiveDestination))
         {
-            yield return $"Both sites keep their backups in {SiteBucket.Describe(own)}. If that store is lost " +
+            yield return $"Both sites keep their backups in {Destinations.Describe(own)}. If that store is lost " +
                 "with one site, the other site has no archive either. " +
                 (plan.Kind == TargetKind.NewSite
                     ? "Give the new site its own bucket with --bucket."

@@ -12,6 +12,7 @@ using Kv.Operator.Clusters.Volumes;
 using Kv.Operator.Resources.ApiCalls;
 using Kv.Operator.Resources.Jobs;
 using Kv.Operator.Resources.MemberPods;
+using Kv.Operator.Resources.Pods;
 using Kv.Operator.Resources.ToolPods;
 
 namespace Kv.Operator.Backups.Restores;

@@ -107,21 +107,32 @@ internal sealed class AdoptionPreflight(IKubernetesClient client, ClusterLayout 
         if (layout.Spec.Auth?.Jwt is not { } jwt)
         {
             if (method is not null)
+            {
                 Mismatch($"etcd issues JWTs ({method}), which new members must accept. " +
                     "Name the Secret with etcd's signing key in spec.auth.jwt.");
+            }
+
             return;
         }
 
         V1Secret? secret = await client.GetAsync<V1Secret>(jwt.SecretName, layout.Namespace, cancellationToken);
         if (secret?.Data is not { } data || !data.TryGetValue(jwt.Key, out byte[]? key))
+        {
             Mismatch($"The Secret {jwt.SecretName} in spec.auth.jwt does not exist, or has no key {jwt.Key}.");
+        }
         else if (token is not null && method is null)
+        {
             Mismatch("etcd issues simple tokens. Remove spec.auth.jwt until the adoption is complete.");
+        }
         else if (method is not null && method != jwt.SignMethod)
+        {
             Mismatch($"etcd signs its tokens with {method}. Set spec.auth.jwt.signMethod to that.");
+        }
         else if (token is not null && !JwtCheck.MayHaveSigned(key, token))
+        {
             Mismatch($"etcd signs its tokens with another key than {jwt.Key} in the Secret {jwt.SecretName}. " +
                 "Name the Secret with etcd's signing key in spec.auth.jwt.");
+        }
     }
 
     /// <summary>Notes a way in which the etcd cluster does not fit this KvCluster, unless the text is null.</summary>

@@ -145,8 +145,10 @@ public sealed class DeletionWatch(
         Deletion deletion, string definition, CancellationToken cancellationToken)
     {
         if (deletion.WasMissed)
+        {
             return "the operator did not see the deletion, " +
                 "so spec.storage.retention.whenDeleted may have changed before the deletion";
+        }
 
         bool hasDefinition =
             await HasOutlivedAsync<V1CustomResourceDefinition>(definition, deletion, cancellationToken);

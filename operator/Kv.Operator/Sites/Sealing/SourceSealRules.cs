@@ -136,8 +136,11 @@ internal static class SourceSealRules
         if (view.Others.Any())
             return "etcd members belong to the cluster, and cannot be sealed. Finish the adoption first.";
         if (view.Members.FirstOrDefault(member => member.Answer is { Seal: null }) is { } unsealable)
+        {
             return $"{unsealable.Name} cannot be sealed, because it is etcd, or a release before 10.4.0. " +
                 "Upgrade the cluster first.";
+        }
+
         if (!view.Quorum.Holds || view.Observed.Alarms.Count > 0)
             return "The cluster has an alarm, or no quorum. Resolve the problems in its status.problems first.";
 

@@ -93,11 +93,16 @@ public static class HibernationRules
     private static ClusterAction Prepare(PlanContext context)
     {
         if (context.IsAdopting || context.Others.Any())
+        {
             return Block("etcd members belong to it, and could lose their quorum if the operator's members stopped. " +
                 "Finish the adoption first.");
+        }
+
         if (context.OnDeletedVolume is { } doomed)
+        {
             return context.Wait($"{doomed.Name} to be replaced, because its PersistentVolumeClaim is being deleted, " +
                 "and stopping its pod would lose the volume");
+        }
 
         // If a cluster at another site has replaced this one, the last writes must reach the log's backup first.
         if (SourceRules.AwaitLastWrites(context) is { } wait)

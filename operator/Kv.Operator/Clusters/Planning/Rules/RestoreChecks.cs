@@ -41,8 +41,10 @@ public static class RestoreChecks
         // the writes until the members stop. MayGoBack means that the user has accepted a lower revision.
         long? revisionGap = recovery.NewRevision - context.Observed.Answers.Max(each => (long?)each.Revision);
         if (recovery.NewRevision > 0 && revisionGap < RevisionFloor.StopMargin && !restore.MayGoBack)
+        {
             return "The cluster's revision has caught up with the planned first revision of the restored cluster, " +
                 "so clients could see revisions go back.";
+        }
 
         // The remaining checks apply only if the cluster is rebuilt from the data of one surviving member.
         if (recovery.Source != RecoverySource.Survivor)
@@ -174,8 +176,11 @@ public static class RestoreChecks
     private static string? AwaitedForWayBack(PlanContext context)
     {
         if (context.OnDeletedVolume is { } doomed)
+        {
             return $"{doomed.Name} to be replaced, because its PersistentVolumeClaim is being deleted, " +
                 "and stopping its pod would lose the volume";
+        }
+
         if (!context.Ready.Any(member => member.IsOutdated))
             return null;
 

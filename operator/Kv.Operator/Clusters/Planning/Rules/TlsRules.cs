@@ -142,8 +142,11 @@ public static class TlsRules
 
         // A member that can accept both protocols on one port also lists that port's clients (PortUsers).
         if (context.Ready.FirstOrDefault(member => member.Answer is { PortUsers: null }) is { } old)
+        {
             return Refuse(desired, $"the image of {old.Name} cannot serve both TLS and plain text " +
                 "on one port. Upgrade the cluster first");
+        }
+
         if (desired.LeavesNoLogin && context.Observed.IsAuthEnabled is null)
             return context.Wait("a member to say whether authentication is on");
         return desired.LeavesNoLogin && context.Observed.IsAuthEnabled == true
@@ -195,8 +198,11 @@ public static class TlsRules
         }
 
         if (context.Members.FirstOrDefault(member => member.Answer is { PortUsers: null }) is { } silent)
+        {
             return new ClusterAction.Wait($"{silent.Name} to list its clients, " +
                 "for which the operator's user needs the role root", Recheck);
+        }
+
         return context.Members.All(member => context.Now - member.Pod!.ReadySince >= period)
             ? null
             : new ClusterAction.Wait(quiet, Recheck);

@@ -124,8 +124,11 @@ public sealed class PrefixQuotaKeeper
         if (observation.EndpointOf(member.Member) is not { } endpoint)
             return null;
         if (member.Quotas is null)
+        {
             return $"{member.Member} is etcd or an earlier release, which does not enforce spec.prefixQuotas. " +
                 "Upgrade the cluster, or finish the adoption.";
+        }
+
         DateTimeOffset now = observation.Observed.Now;
 
         // If sending the same quotas has failed a moment ago, that error is returned without another call.
