@@ -26,7 +26,7 @@ public sealed class BucketAsOfTests
         KvRestoreStatus status = world.Restores["one"].Status;
         Assert.Contains(Flag, Assert.Single(world.Restores.Ran).Spec.Template.Spec.Containers[0].Args);
         Assert.Equal(Time, status.Basis!.BucketAsOf);
-        Assert.StartsWith($"The bucket was read as it was before {Time}.", status.Plan!.Summary, Ordinal);
+        Assert.Contains($"Warning: The bucket was read as it was before {Time}.", status.Plan!.Summary, Ordinal);
     }
 
     [Fact]

@@ -10,7 +10,7 @@ public sealed class StorageWarningTests
     [Theory]
     [InlineData(400, "512Mi", "^True AllBound $")]
     [InlineData(420, "512Mi", "^False LowMemory .*limits.memory")]
-    [InlineData(470, "1Gi", "^False LowSpace .*times that.$")]
+    [InlineData(470, "1Gi", "^False LowSpace .*times that quota.$")]
     [InlineData(470, "512Mi", "^False LowSpace .*storage.size.*limits.memory")]
     public async Task The_status_warns_before_the_data_outgrows_the_memory_or_half_of_the_volume(
         long mebibytes, string memory, string expected)
