@@ -147,6 +147,7 @@ internal static class CommandTable
         "kv-node snapshot take", "kv-operator probe URL", "etcdctl member add",
         "etcdctl member update", "etcdctl alarm disarm", "etcdutl snap stat",
         "etcdctl member list", "etcdctl help COMMAND", "etcdctl options", "etcdctl downgrade",
+        "kubectl kv standby",
     };
 
     /// <summary>The index of the table entry for a command; -1 if none matches.</summary>
