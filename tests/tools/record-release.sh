@@ -231,7 +231,7 @@ connect_to() { # CLUSTER
     ):2379
 }
 
-# The steps without the plugin, except that the source is not hibernated.
+# The steps of a switchover without the plugin. They leave it to the release whether the source stops.
 switch_over() { # FROM TO
     local plan
     kubectl create -f - << END

@@ -33,19 +33,27 @@ public sealed class StoredSitesTests
         await using var east = new ScenarioCluster(site, "east");
         await using var west = new ScenarioCluster(site, "west");
         await using var south = new ScenarioCluster(site, "south");
-        await ForgetMarkAsync(east);
+
+        // The members of a replaced source went on running in the first release with standbys. Later ones stop them.
+        bool hasEastStopped = StoredPodsOf(east, release).Length == 0;
+        if (!hasEastStopped)
+            await ForgetMarkAsync(east);
         await south.ChangeAsync($$"""{"version":"{{Releases.Current}}","replicas":1}""");
         site.Operator.Start();
 
-        await MustReturnWithStoredTemplatesAsync(east, release);
+        if (!hasEastStopped)
+            await MustReturnWithStoredTemplatesAsync(east, release);
         await MustReturnWithStoredTemplatesAsync(west, release);
         await west.ChangeAsync($$"""{"version":"{{Releases.Current}}"}""");
-        await MustBeSealedAndReplacedAsync(east, release.AnswersAt("snapshot"));
+        if (!hasEastStopped)
+            await MustBeSealedAndReplacedAsync(east, release.AnswersAt("snapshot"));
         await west.UntilAsync("run this build", now => ScenarioCluster.IsReady(now) &&
             now.Status.Image == $"kv-node:{Releases.Current}" && now.Status.Upgrade is null);
         await StoredByReleaseTests.MustAnswerAsync(west, [], release.AnswersAt("end"));
 
         await MustTakeOverAsync(west, south, release);
+        if (hasEastStopped)
+            await MustStayStoppedUntilForcedAsync(east, release.AnswersAt("snapshot"));
     }
 
     /// <summary>These expire after 90 days, so the operator must issue them again from the stored CA.</summary>
@@ -65,12 +73,15 @@ public sealed class StoredSitesTests
         cluster.Trust = await EtcdTrust.ReadAsync(site, name);
     }
 
+    private static JsonObject[] StoredPodsOf(ScenarioCluster cluster, StoredRelease release) =>
+        [.. release.ObjectsOf("Pod").Where(pod => pod.Text("metadata", "labels", Names.Cluster) == cluster.Name)];
+
     private static async Task MustReturnWithStoredTemplatesAsync(ScenarioCluster cluster, StoredRelease release)
     {
         const string Hash = "kvoperator.io/template-hash";
         string[] stored =
         [
-            .. release.ObjectsOf("Pod").Where(pod => pod.Text("metadata", "labels", Names.Cluster) == cluster.Name)
+            .. StoredPodsOf(cluster, release)
                 .Select(pod => $"{BackupTool.NameOf(pod)} {pod.Text("metadata", "annotations", Hash)}"),
         ];
         await TrustAsync(cluster);
@@ -89,6 +100,24 @@ public sealed class StoredSitesTests
         RpcException refusal = await Assert.ThrowsAsync<RpcException>(
             async () => await client.PutAsync(new PutRequest { Key = ByteString.CopyFromUtf8("/refused") }));
         Assert.Contains("sealed", refusal.Status.Detail, StringComparison.Ordinal);
+        await StoredByReleaseTests.MustAnswerAsync(east, [], expected);
+    }
+
+    /// <summary>Checks that this build has not woken a source that stopped itself under the earlier release. Then lifts
+    /// the seal by force, because only a running member can show that the source's volume still has its keys.</summary>
+    private static async Task MustStayStoppedUntilForcedAsync(ScenarioCluster east, JsonNode expected)
+    {
+        V1KvCluster stopped = await east.UntilAsync("have a status", now => now.Status.Seal is not null);
+        Assert.Equal(SealStep.Sealed, stopped.Status.Seal!.Step);
+        Assert.Equal(HibernationSteps.Asleep, stopped.Status.Hibernation?.Step);
+        Assert.True(stopped.Status.Archive?.Replaced);
+        Assert.Empty(east.Pods);
+
+        await east.Site.Kubectl.RunAsync(
+            "annotate", $"kvc/{east.Name}", "-n", east.Site.Space, $"{Names.Unseal}=force-{stopped.Status.Seal.Id}");
+
+        await TrustAsync(east);
+        await east.UntilPodsAsync("serve", pods => pods.Any(ScenarioCluster.IsServing));
         await StoredByReleaseTests.MustAnswerAsync(east, [], expected);
     }
 
