@@ -153,9 +153,9 @@ phase_more_control_plane() {
         -filter '/[(Tier=all)&(Kubernetes=own)]'
 }
 
-# A sequence of all tasks with two sites takes 20 minutes, which is the usual limit for one test.
+# A sequence of all tasks with two sites takes 20 to 40 minutes, which is over the usual limit for one test.
 phase_more_real_nodes() {
-    local hang_seconds=${KV_HANG_SECONDS:-2400}
+    local hang_seconds=${KV_HANG_SECONDS:-3600}
     run_on_real_nodes -filter '/[(Tier=all)&(Kubernetes=real)]' -filter '/[Kubernetes=real-in-all]'
 }
 

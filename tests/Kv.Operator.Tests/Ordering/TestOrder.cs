@@ -18,7 +18,7 @@ using Xunit.v3;
 namespace Kv.Operator.Tests.Ordering;
 
 public sealed class TestOrder() : LongestFirst(
-    "HistorySequenceTests", nameof(ProductionSwitchoverTests), nameof(ProductionUpgradeTests),
+    "HistorySequenceTests", nameof(ProductionUpgradeTests),
     nameof(ArchiveTests), "RestoreDrillTests", nameof(RollScenarios), nameof(IssuerChangeTests),
     nameof(MemberScenarios), nameof(ReleaseUpgradeScenarios), nameof(CrashTests), nameof(StormTests),
     nameof(RecoveryScenarios), nameof(AdoptionScenarios), nameof(SwitchedOffNodeTests), nameof(BitnamiTests),

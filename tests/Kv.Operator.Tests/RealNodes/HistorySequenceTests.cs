@@ -2,8 +2,8 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
-// A sequence takes about 20 minutes, most of which it waits. Each seed has a class of its own, because only classes
-// run side by side.
+// A sequence takes 20 minutes or more, and waits for much of that time. Each seed has a class of its own, because only
+// classes run side by side.
 [OutsideGate(CoveredInGate)]
 public sealed class FirstHistorySequenceTests(ITestOutputHelper output) : HistorySequence(output)
 {
