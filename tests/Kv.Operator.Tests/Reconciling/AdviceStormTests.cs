@@ -65,6 +65,7 @@ public sealed class AdviceStormTests
     [Theory]
     [Seeds(40, Few = 6)]
     [InlineData(7100143)] // the memory is full, and the rollout of a higher limit has the banned image
+    [InlineData(731575)] // the policy makes a sole member's rollout fail, which only a person may try again
     public async Task Following_the_status_ends_every_outage_under_a_policy(int seed)
     {
         var random = new Random(seed);
@@ -277,8 +278,18 @@ public sealed class AdviceStormTests
                 Edit(spec => spec.Upgrade = new() { SnapshotBefore = false });
             else if (Says("spec.version") && _policy.BannedImages.Contains(_names["image"]))
                 Rename("image");
+            else if (Says("To try it again, run kubectl kv restart") && _policy.DeniedCall is null)
+                Restart();
             else if (mayLift)
                 _policy.DeniedCall = null;
+        }
+
+        /// <summary>Makes the change that the plugin's command "restart" makes.</summary>
+        private void Restart()
+        {
+            var annotations = new Dictionary<string, string> { ["kubectl.kubernetes.io/restartedAt"] = $"{++_serial}" };
+            _world.Events.Add("Storm: the administrator runs kubectl kv restart");
+            Edit(spec => spec.PodMetadata = new() { Annotations = annotations });
         }
 
         private void FillStore()
