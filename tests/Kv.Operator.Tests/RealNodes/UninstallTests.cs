@@ -72,6 +72,9 @@ public sealed class UninstallTests : IAsyncLifetime
         if (RealCluster.IsPresent)
         {
             _kubectl = new Kubectl(RealCluster.Kubeconfig, _folder["cache"]);
+
+            // An earlier test may have installed the chart, whose policies outlive it and still belong to Helm.
+            await DeletePoliciesAsync();
             return;
         }
 
@@ -99,9 +102,7 @@ public sealed class UninstallTests : IAsyncLifetime
             await RealCluster.ReportAsync("default");
             await DeleteAsync("uninstall.yaml");
             await RunAsync("delete jobs,pods,pvc --all");
-            await RunAsync(
-                "delete validatingadmissionpolicybinding,validatingadmissionpolicy " +
-                "-l app.kubernetes.io/name=kv-operator");
+            await DeletePoliciesAsync();
             await RunAsync("wait --for=delete pods --all -n kv-operator --timeout=55s");
         }
 
@@ -111,6 +112,9 @@ public sealed class UninstallTests : IAsyncLifetime
     private static string PathOf(string manifest) => Path.Combine(ChartFiles.Folder, manifest);
 
     private Task<string> RunAsync(string command) => _kubectl.RunAsync(command.Split(' '));
+
+    private Task<string> DeletePoliciesAsync() => RunAsync(
+        "delete validatingadmissionpolicybinding,validatingadmissionpolicy -l app.kubernetes.io/name=kv-operator");
 
     private Task<string> DeleteAsync(string manifest) =>
         _kubectl.RunAsync("delete", "--ignore-not-found", "--timeout=55s", "-f", PathOf(manifest));
