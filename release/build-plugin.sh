@@ -41,12 +41,10 @@ for platform in "${platforms[@]}"; do
     runtime=$(sed 's/darwin/osx/; s/windows/win/; s/amd64/x64/; s|/|-|' <<< "$platform")
     archive=kubectl-kv-$version-$os-$architecture.tar.gz
 
-    # Without the lock files, NuGet may replace the lowest version of a package that the operator's API depends on with
-    # a later one, and warn of that (NU1603). The plugin needs the API only to compile, so it contains neither version.
     dotnet publish "$scratch/operator/Kv.Plugin" -c Release -v q --nologo -r "$runtime" --self-contained \
         -o "$scratch/$runtime" -p:PublishSingleFile=true -p:PublishTrimmed=true -p:DebugType=none \
         -p:RestorePackagesWithLockFile=false -p:RunAnalyzers=false -p:GenerateDocumentationFile=false \
-        -p:WarningsNotAsErrors='"NU1603;NU1900;NU1901;NU1902;NU1903;NU1904;NU1905"'
+        -p:WarningsNotAsErrors='"NU1900;NU1901;NU1902;NU1903;NU1904;NU1905"'
     cp LICENSE "$scratch/$runtime"
     tar -czf "$out/$archive" -C "$scratch/$runtime" "$program" sbom.cdx.json LICENSE
     cat >> "$scratch/kv.yaml" <<MANIFEST

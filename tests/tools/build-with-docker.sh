@@ -24,8 +24,7 @@ prepare() {
 }
 
 # A release has the plugin as one self-contained file, which needs packages that its lock file does not name. So these
-# packages are restored for a copy of the projects, as in release/build-plugin.sh. That script explains why the warning
-# NU1603 is harmless here.
+# packages are restored for a copy of the projects, as in release/build-plugin.sh.
 restore_plugin() {
     local copy=$KV_DOCKER_DIR/plugin
     rm -rf "$copy"
@@ -33,7 +32,7 @@ restore_plugin() {
     cp --parents global.json Directory.* {node,operator}/*/*.csproj "$copy"
     dotnet restore "$copy/operator/Kv.Plugin" -v q --disable-build-servers -p:NuGetAudit=false --packages "$packages" \
         --use-current-runtime -p:SelfContained=true -p:PublishSingleFile=true -p:PublishTrimmed=true \
-        -p:RestorePackagesWithLockFile=false -p:WarningsNotAsErrors=NU1603
+        -p:RestorePackagesWithLockFile=false
 }
 
 buildah() { command buildah --root "$storage/root" --runroot "$storage/run" "$@"; }
