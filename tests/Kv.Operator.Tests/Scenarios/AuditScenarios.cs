@@ -18,12 +18,19 @@ public sealed class AuditScenarios(ScenarioFixture site) : IClassFixture<Scenari
     public async Task Growth_a_rollout_a_new_password_and_a_snapshot_cause_no_refusal()
     {
         site.Operator.Start();
-        await ApplyAsync(logLevel: "Info");
-        await MustHaveNoRefusalAsync();
+        await ApplyAsync(replicas: 1, logLevel: "Info");
+        await site.UntilAsync("the first login", async () => (await ReadLogsAsync()).Exists(IsLogin));
+
+        // A call that is under way while authentication is being turned on has no token, so the member refuses it. The
+        // manual allows for that. The cluster therefore grows only now, when no further call may be refused.
+        List<string> refusedAtSwitch = (await ReadLogsAsync()).FindAll(IsRefusal);
+        Assert.All(refusedAtSwitch, line => Assert.Contains("user name is empty", line, Ordinal));
+        await ApplyAsync(replicas: 3, logLevel: "Info");
+        await MustHaveNoRefusalExceptAsync(refusedAtSwitch);
 
         await site.Operator.KillAsync();
         site.Operator.Start();
-        await ApplyAsync(logLevel: "Warn");
+        await ApplyAsync(replicas: 3, logLevel: "Warn");
         await RenewPasswordAsync();
         var claim = new ClaimDestination { ClaimName = await site.NewClaimAsync("backups") };
         await site.Client.CreateAsync(new V1KvSnapshot
@@ -33,17 +40,21 @@ public sealed class AuditScenarios(ScenarioFixture site) : IClassFixture<Scenari
         });
         Assert.True(SnapshotReport.IsGood(await site.UntilOverAsync(Name)));
 
-        await MustHaveNoRefusalAsync();
+        await MustHaveNoRefusalExceptAsync(refusedAtSwitch);
     }
 
-    private async Task ApplyAsync(string logLevel)
+    private static bool IsLogin(string line) => line.Contains("Auth.Authenticate", Ordinal);
+
+    private static bool IsRefusal(string line) => line.Contains("\"result\":\"refused\"", Ordinal);
+
+    private async Task ApplyAsync(int replicas, string logLevel)
     {
         string manifests = $$"""
             apiVersion: kvoperator.io/v1
             kind: KvCluster
             metadata: { name: {{Name}} }
             spec:
-              replicas: 3
+              replicas: {{replicas}}
               storage: { size: 1Gi }
               auth: { enabled: true }
               options: { logLevel: {{logLevel}} }
@@ -68,13 +79,19 @@ public sealed class AuditScenarios(ScenarioFixture site) : IClassFixture<Scenari
             "a new password", async () => (await UserClient.UntilAsync(site, "shop")).Status.IssuedAt != before);
     }
 
-    private async Task MustHaveNoRefusalAsync()
+    private async Task MustHaveNoRefusalExceptAsync(List<string> allowed)
+    {
+        List<string> lines = await ReadLogsAsync();
+        Assert.Contains(lines, IsLogin);
+        List<string> refused = [.. lines.Where(IsRefusal).Except(allowed)];
+        Assert.True(refused.Count == 0, string.Join('\n', refused));
+    }
+
+    private async Task<List<string>> ReadLogsAsync()
     {
         List<string> lines = [];
         foreach (KvMemberStatus member in (await site.Client.GetAsync<V1KvCluster>(Name, site.Space))!.Status.Members!)
             lines.AddRange((await site.Kubectl.RunAsync("logs", "-n", site.Space, member.Name)).Split('\n'));
-        Assert.Contains(lines, line => line.Contains("Auth.Authenticate", Ordinal));
-        List<string> refused = lines.FindAll(line => line.Contains("\"result\":\"refused\"", Ordinal));
-        Assert.True(refused.Count == 0, string.Join('\n', refused));
+        return lines;
     }
 }
