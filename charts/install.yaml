@@ -16,7 +16,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.6.0"
+    app.kubernetes.io/version: "11.0.0"
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -33,7 +33,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.6.0"
+    app.kubernetes.io/version: "11.0.0"
 automountServiceAccountToken: false
 ---
 apiVersion: apiextensions.k8s.io/v1
@@ -42,7 +42,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.6.0"
+    app.kubernetes.io/version: "11.0.0"
   name: kvclusters.kvoperator.io
 spec:
   group: kvoperator.io
@@ -2827,7 +2827,7 @@ spec:
                     type: boolean
                     default: true
               version:
-                description: "Release of kv-node to run, such as 10.6.0, or the etcd version that it reports, such as 3.7.1. It is used as the tag of the image repository configured in the operator. If unset, a new cluster gets the operator's default version and an existing cluster keeps its version."
+                description: "Release of kv-node to run, such as 11.0.0, or the etcd version that it reports, such as 3.7.1. It is used as the tag of the image repository configured in the operator. If unset, a new cluster gets the operator's default version and an existing cluster keeps its version."
                 type: string
                 minLength: 1
                 maxLength: 64
@@ -3827,7 +3827,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.6.0"
+    app.kubernetes.io/version: "11.0.0"
   name: kvrestores.kvoperator.io
 spec:
   group: kvoperator.io
@@ -4143,7 +4143,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.6.0"
+    app.kubernetes.io/version: "11.0.0"
   name: kvsnapshots.kvoperator.io
 spec:
   group: kvoperator.io
@@ -4530,7 +4530,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.6.0"
+    app.kubernetes.io/version: "11.0.0"
   name: kvusers.kvoperator.io
 spec:
   group: kvoperator.io
@@ -4732,7 +4732,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.6.0"
+    app.kubernetes.io/version: "11.0.0"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
@@ -4748,7 +4748,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.6.0"
+    app.kubernetes.io/version: "11.0.0"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
@@ -4763,7 +4763,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.6.0"
+    app.kubernetes.io/version: "11.0.0"
 rules:
   - apiGroups:
     - kvoperator.io
@@ -4983,7 +4983,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.6.0"
+    app.kubernetes.io/version: "11.0.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -5001,7 +5001,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.6.0"
+    app.kubernetes.io/version: "11.0.0"
 rules:
   - apiGroups:
     - coordination.k8s.io
@@ -5021,7 +5021,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.6.0"
+    app.kubernetes.io/version: "11.0.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -5039,7 +5039,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.6.0"
+    app.kubernetes.io/version: "11.0.0"
 spec:
   selector:
     app.kubernetes.io/name: "kv-operator"
@@ -5056,7 +5056,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.6.0"
+    app.kubernetes.io/version: "11.0.0"
 spec:
   replicas: 2
   revisionHistoryLimit: 3
@@ -5090,7 +5090,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: kv-operator
-          image: kvoperator/kv-operator:10.6.0
+          image: kvoperator/kv-operator:11.0.0
           imagePullPolicy: Never
           args:
             - --health-address=0.0.0.0:8081
@@ -5099,7 +5099,7 @@ spec:
             - --leader-elect=true
             - --lease-namespace=kv-operator
             - --image-repository=kvoperator/kv-node
-            - --default-version=10.6.0
+            - --default-version=11.0.0
             - --member-address=0.0.0.0
             - --cluster-domain=cluster.local
             - --workers=32
@@ -5202,7 +5202,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.6.0"
+    app.kubernetes.io/version: "11.0.0"
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -5229,7 +5229,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.6.0"
+    app.kubernetes.io/version: "11.0.0"
 spec:
   # Otherwise no namespace could be deleted while the CRD is missing.
   failurePolicy: Ignore
@@ -5252,7 +5252,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.6.0"
+    app.kubernetes.io/version: "11.0.0"
 spec:
   policyName: kv-operator-kv-operator-clusters
   validationActions: [Deny]
@@ -5264,7 +5264,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.6.0"
+    app.kubernetes.io/version: "11.0.0"
 spec:
   policyName: kv-operator-kv-operator-namespaces
   paramRef: { selector: {}, parameterNotFoundAction: Allow }

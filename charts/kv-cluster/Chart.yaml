@@ -2,8 +2,8 @@ apiVersion: v2
 name: kv-cluster
 description: Creates a KvCluster, a replicated, etcd-compatible key-value store. Requires the kv-operator chart.
 type: application
-version: 10.6.0
-appVersion: "10.6.0"
+version: 11.0.0
+appVersion: "11.0.0"
 kubeVersion: ">=1.29.0-0"
 keywords: [etcd, key-value, database]
 annotations:

@@ -2,8 +2,8 @@ apiVersion: v2
 name: kv-operator
 description: A Kubernetes operator that deploys and manages replicated, etcd-compatible key-value clusters.
 type: application
-version: 10.6.0
-appVersion: "10.6.0"
+version: 11.0.0
+appVersion: "11.0.0"
 # The CRDs use CEL quantity functions. The "-0" also accepts cloud providers' versions, such as v1.30.2-gke.1.
 kubeVersion: ">=1.29.0-0"
 keywords: [etcd, key-value, database, operator]

@@ -45,7 +45,7 @@ public sealed class KvClusterSpec : ApiModel
     [Pattern(@"^[0-9]+\.[0-9]+\.[0-9]+([-+][0-9A-Za-z.-]+)?$")]
     [Length(1, 64)]
     [Description(
-        "Release of kv-node to run, such as 10.6.0, or the etcd version that it reports, such as 3.7.1. It is used " +
+        "Release of kv-node to run, such as 11.0.0, or the etcd version that it reports, such as 3.7.1. It is used " +
         "as the tag of the image repository configured in the operator. If unset, a new cluster gets the " +
         "operator's default version and an existing cluster keeps its version.")]
     public string? Version { get; set; }

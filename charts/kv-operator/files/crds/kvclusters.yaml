@@ -2785,7 +2785,7 @@ spec:
                     type: boolean
                     default: true
               version:
-                description: "Release of kv-node to run, such as 10.6.0, or the etcd version that it reports, such as 3.7.1. It is used as the tag of the image repository configured in the operator. If unset, a new cluster gets the operator's default version and an existing cluster keeps its version."
+                description: "Release of kv-node to run, such as 11.0.0, or the etcd version that it reports, such as 3.7.1. It is used as the tag of the image repository configured in the operator. If unset, a new cluster gets the operator's default version and an existing cluster keeps its version."
                 type: string
                 minLength: 1
                 maxLength: 64

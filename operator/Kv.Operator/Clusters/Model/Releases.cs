@@ -21,6 +21,7 @@ public static class Releases
         (new(10, 4), new(3, 7)),
         (new(10, 5), new(3, 7)),
         (new(10, 6), new(3, 7)),
+        (new(11, 0), new(3, 7)),
     ];
 
     public static bool IsRelease(Version tag) => tag.Major >= FirstMajor;
