@@ -476,11 +476,11 @@ spec:
                     maxLength: 8
                     pattern: "^(never|[1-9][0-9]{0,5}[mhdw])$"
               auth:
-                description: Whether clients must log in, and the logins of the operator and of snapshot Jobs.
+                description: Whether clients must log in, and the logins of the operator and of snapshot Jobs. If it is unset or empty, the settings stay as they are.
                 type: object
                 properties:
                   enabled:
-                    description: Turns authentication on or off. The operator first creates its own users. If unset, it changes neither.
+                    description: Turns authentication on or off. The operator first creates its own users. If unset, it stays as it is.
                     type: boolean
                   jwt:
                     description: Makes the members issue JWTs instead of simple tokens. Changing it restarts the members one at a time.
@@ -1328,11 +1328,11 @@ spec:
                     name:
                       type: string
               networkPolicy:
-                description: Settings of the NetworkPolicy that restricts connections to the members.
+                description: Settings of the NetworkPolicy that restricts connections to the members. If it is unset or empty, the policy stays as it is.
                 type: object
                 properties:
                   clientsFrom:
-                    description: Sources that can reach the client port, besides the members, the operator and snapshot Jobs. If unset, all sources can.
+                    description: Sources that can reach the client port, besides the members, the operator and snapshot Jobs. If unset, an existing policy keeps its list, and a new policy admits all sources.
                     type: array
                     maxItems: 32
                     items:
@@ -1360,11 +1360,10 @@ spec:
                       - message: a source in spec.networkPolicy needs either cidr, or one or both of namespaceName and podLabels
                         rule: "has(self.cidr) != (has(self.namespaceName) || has(self.podLabels))"
                   enabled:
-                    description: "If true, the operator creates a NetworkPolicy that lets only this cluster's members reach the peer port. The client and metrics ports stay open to all sources, unless you set clientsFrom and metricsFrom."
+                    description: "If true, the operator creates a NetworkPolicy that lets only this cluster's members reach the peer port. If unset, it stays as it is, and a new cluster gets a policy only if you list sources."
                     type: boolean
-                    default: false
                   metricsFrom:
-                    description: Sources that can reach the metrics port, besides the members and the operator. If unset, all sources can.
+                    description: Sources that can reach the metrics port, besides the members and the operator. If unset, an existing policy keeps its list, and a new policy admits all sources.
                     type: array
                     maxItems: 32
                     items:
@@ -2453,15 +2452,18 @@ spec:
                 - message: spec.storage.log cannot be added to or removed from an existing cluster
                   rule: has(self.log) == has(oldSelf.log)
               tls:
-                description: TLS for client and peer connections. If unset, traffic is not encrypted. It can be turned on, turned off and changed while the cluster serves.
+                description: "TLS for client and peer connections. By default, a new cluster requires certificates from the operator's CA on both ports. It can be turned on, turned off and changed while the cluster serves."
                 type: object
                 properties:
                   client:
-                    description: "Enables TLS for client connections. Set it to {} to use certificates issued by the operator."
+                    description: TLS for client connections. If unset, the port stays as it is, and a new cluster gets TLS.
                     type: object
                     properties:
                       allowPlainText:
                         description: If true, the client port accepts plain text too, from any client. Use it while clients move to TLS.
+                        type: boolean
+                      enabled:
+                        description: If false, the client port uses only plain text, and the other fields have no effect.
                         type: boolean
                       extraNames:
                         description: Extra DNS names and IP addresses to include in the server certificate.
@@ -2505,9 +2507,8 @@ spec:
                         maxLength: 63
                         pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                       requireClientCertificate:
-                        description: If true, clients must present a certificate signed by the same CA as the server certificate.
+                        description: If true, clients must present a certificate signed by the same CA as the server certificate. If unset, it stays as it is. When the port first gets TLS, it is true unless spec.auth.enabled is true.
                         type: boolean
-                        default: false
                       secretName:
                         description: Name of a Secret with tls.crt, tls.key and ca.crt. Required if issuer is Secret.
                         type: string
@@ -2529,7 +2530,7 @@ spec:
                           maxLength: 63
                           pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                   peer:
-                    description: "Enables mutual TLS between members. Set it to {} to use certificates issued by the operator."
+                    description: Mutual TLS between members. If unset, the port stays as it is, and a new cluster gets TLS.
                     type: object
                     properties:
                       allowedHosts:
@@ -2540,6 +2541,9 @@ spec:
                           type: string
                           maxLength: 253
                           pattern: "^((\\*\\.)?[a-zA-Z0-9]([-a-zA-Z0-9]*[a-zA-Z0-9])?(\\.[a-zA-Z0-9]([-a-zA-Z0-9]*[a-zA-Z0-9])?)*|[0-9a-fA-F:]*:[0-9a-fA-F:.]*)$"
+                      enabled:
+                        description: If false, the peer port uses only plain text, and the other fields have no effect.
+                        type: boolean
                       issuer:
                         description: "Source of the certificates: the operator's own CA (Operator), a Secret that you provide (Secret), or cert-manager (CertManager)."
                         type: string
@@ -2795,10 +2799,6 @@ spec:
               rule: "!(has(self.image) && has(self.version))"
             - message: "spec.tlsProtection cannot be removed while it is true: check that the manifest is complete, or set it to false"
               rule: "!has(oldSelf.tlsProtection) || !oldSelf.tlsProtection || has(self.tlsProtection)"
-            - message: "spec.tls.peer cannot be removed: first set spec.tlsProtection to false, in a change of its own"
-              rule: "!has(oldSelf.tlsProtection) || !oldSelf.tlsProtection || !has(oldSelf.tls) || !has(oldSelf.tls.peer) || (has(self.tls) && has(self.tls.peer))"
-            - message: "spec.tls.client cannot be removed, allow plain text or stop requiring certificates: first set spec.tlsProtection to false, in a change of its own"
-              rule: "!has(oldSelf.tlsProtection) || !oldSelf.tlsProtection || !has(oldSelf.tls) || !has(oldSelf.tls.client) || (has(self.tls) && has(self.tls.client) && (self.tls.client.requireClientCertificate || !oldSelf.tls.client.requireClientCertificate) && (!has(self.tls.client.allowPlainText) || !self.tls.client.allowPlainText || (has(oldSelf.tls.client.allowPlainText) && oldSelf.tls.client.allowPlainText)))"
             - message: spec.archive needs a destination, unless spec.snapshots has one
               rule: "!has(self.archive) || has(self.archive.destination) || has(self.snapshots)"
             - message: "spec.prefixQuotas cannot be nested: no prefix may begin with another"
@@ -3494,6 +3494,22 @@ spec:
                     - Lifting
                     - Lifted
                     - Refused
+              security:
+                description: The settings that protect the cluster, including those that the spec leaves out.
+                type: object
+                properties:
+                  auth:
+                    description: The spec.auth that applies.
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  networkPolicy:
+                    description: The spec.networkPolicy that applies.
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  tls:
+                    description: The spec.tls that applies. It has no peer while the peer port uses plain text that no spec has asked for.
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
               selector:
                 description: Label selector for the member pods. Autoscalers read it through the scale subresource.
                 type: string
@@ -3746,6 +3762,10 @@ spec:
           rule: "(has(self.spec) && has(self.spec.bootstrap) && has(self.spec.bootstrap.fromEtcd)) == (has(oldSelf.spec) && has(oldSelf.spec.bootstrap) && has(oldSelf.spec.bootstrap.fromEtcd)) || (has(oldSelf.status) && has(oldSelf.status.adoption) && has(oldSelf.status.adoption.adoptedAt))"
         - message: "spec.standby cannot be removed from a standby: promote it with a KvRestore"
           rule: "!has(oldSelf.spec) || !has(oldSelf.spec.standby) || (has(self.spec) && has(self.spec.standby)) || (has(oldSelf.status) && has(oldSelf.status.clusterId))"
+        - message: "spec.tls.peer cannot turn TLS off: first set spec.tlsProtection to false, in a change of its own"
+          rule: "!has(oldSelf.spec) || !has(oldSelf.spec.tlsProtection) || !oldSelf.spec.tlsProtection || (has(oldSelf.status) && has(oldSelf.status.tls) && has(oldSelf.status.tls.peer) && has(oldSelf.status.tls.peer.mode) && oldSelf.status.tls.peer.mode == 'Plain') || !(has(self.spec) && has(self.spec.tls) && has(self.spec.tls.peer) && has(self.spec.tls.peer.enabled)) || self.spec.tls.peer.enabled || (has(oldSelf.spec.tls) && has(oldSelf.spec.tls.peer) && has(oldSelf.spec.tls.peer.enabled) && !oldSelf.spec.tls.peer.enabled)"
+        - message: "spec.tls.client cannot turn TLS off, allow plain text or stop requiring certificates: first set spec.tlsProtection to false, in a change of its own"
+          rule: "!has(oldSelf.spec) || !has(oldSelf.spec.tlsProtection) || !oldSelf.spec.tlsProtection || (has(oldSelf.status) && has(oldSelf.status.tls) && has(oldSelf.status.tls.client) && has(oldSelf.status.tls.client.mode) && oldSelf.status.tls.client.mode == 'Plain') || !(has(self.spec) && has(self.spec.tls) && has(self.spec.tls.client)) || ((!has(self.spec.tls.client.enabled) || self.spec.tls.client.enabled || (has(oldSelf.spec.tls) && has(oldSelf.spec.tls.client) && has(oldSelf.spec.tls.client.enabled) && !oldSelf.spec.tls.client.enabled)) && (!has(self.spec.tls.client.requireClientCertificate) || self.spec.tls.client.requireClientCertificate || (has(oldSelf.spec.tls) && has(oldSelf.spec.tls.client) && has(oldSelf.spec.tls.client.requireClientCertificate) && !oldSelf.spec.tls.client.requireClientCertificate)) && (!has(self.spec.tls.client.allowPlainText) || !self.spec.tls.client.allowPlainText || (has(oldSelf.spec.tls) && has(oldSelf.spec.tls.client) && has(oldSelf.spec.tls.client.allowPlainText) && oldSelf.spec.tls.client.allowPlainText)))"
         - message: spec.storage.size needs a unit, as in 10Gi
           rule: "has(self.status) || !has(self.spec) || !has(self.spec.storage.size) || !self.spec.storage.size.matches('[0-9]$')"
         - message: spec.storage.quota needs a unit, as in 2Gi

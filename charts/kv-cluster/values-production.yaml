@@ -27,7 +27,7 @@ spec:
     enabled: true
   networkPolicy:
     enabled: true
-  # The API server refuses a change that drops TLS, and the deletion of the cluster or its namespace.
+  # The API server refuses a change that turns TLS off, and the deletion of the cluster or its namespace.
   tlsProtection: true
   deletionProtection: true
   # Lets you restore any moment of the last week. It uses the destination of the snapshots.

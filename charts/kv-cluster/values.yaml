@@ -1,5 +1,5 @@
 # Default values for the kv-cluster chart. Helm validates them against values.schema.json. README.md lists them.
-# The defaults have no TLS, so every pod can read and write the cluster. Start from values-production.yaml instead.
+# The defaults admit only clients with a certificate, and have no backups. For real data, see values-production.yaml.
 
 # -- Name of the KvCluster. Defaults to the release name. Cannot be changed later.
 fullnameOverride: ""

@@ -4,7 +4,3 @@ kind: KvCluster
 metadata: { name: demo }
 spec:
   replicas: 3
-  tls:
-    client: { requireClientCertificate: true }
-    peer: {}
-  networkPolicy: { enabled: true }

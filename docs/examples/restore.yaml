@@ -5,7 +5,3 @@ metadata: { name: demo-restored }
 spec:
   replicas: 1
   bootstrap: { fromSnapshot: { name: demo-first } }
-  tls:
-    client: { requireClientCertificate: true }
-    peer: {}
-  networkPolicy: { enabled: true }

@@ -10,7 +10,7 @@ public sealed class AuthSpec : ApiModel
     public const string DefaultPasswordKey = "password";
 
     [Description(
-        "Turns authentication on or off. The operator first creates its own users. If unset, it changes neither.")]
+        "Turns authentication on or off. The operator first creates its own users. If unset, it stays as it is.")]
     public bool? Enabled { get; set; }
 
     [Pattern(Patterns.ObjectName)]

@@ -12,18 +12,6 @@ namespace Kv.Operator.Api;
     "!has(oldSelf.tlsProtection) || !oldSelf.tlsProtection || has(self.tlsProtection)",
     "spec.tlsProtection cannot be removed while it is true: check that the manifest is complete, or set it to false")]
 [ValidationRule(
-    "!has(oldSelf.tlsProtection) || !oldSelf.tlsProtection || !has(oldSelf.tls) || !has(oldSelf.tls.peer) || " +
-    "(has(self.tls) && has(self.tls.peer))",
-    "spec.tls.peer cannot be removed: first set spec.tlsProtection to false, in a change of its own")]
-[ValidationRule(
-    "!has(oldSelf.tlsProtection) || !oldSelf.tlsProtection || !has(oldSelf.tls) || !has(oldSelf.tls.client) || " +
-    "(has(self.tls) && has(self.tls.client) && " +
-    "(self.tls.client.requireClientCertificate || !oldSelf.tls.client.requireClientCertificate) && " +
-    "(!has(self.tls.client.allowPlainText) || !self.tls.client.allowPlainText || " +
-    "(has(oldSelf.tls.client.allowPlainText) && oldSelf.tls.client.allowPlainText)))",
-    "spec.tls.client cannot be removed, allow plain text or stop requiring certificates: first set " +
-    "spec.tlsProtection to false, in a change of its own")]
-[ValidationRule(
     "!has(self.archive) || has(self.archive.destination) || has(self.snapshots)",
     "spec.archive needs a destination, unless spec.snapshots has one")]
 [ValidationRule(
@@ -102,8 +90,8 @@ public sealed class KvClusterSpec : ApiModel
     public DefragmentationSpec? Defragmentation { get; set; }
 
     [Description(
-        "TLS for client and peer connections. If unset, traffic is not encrypted. It can be turned on, turned off " +
-        "and changed while the cluster serves.")]
+        "TLS for client and peer connections. By default, a new cluster requires certificates from the operator's CA " +
+        "on both ports. It can be turned on, turned off and changed while the cluster serves.")]
     public TlsSpec? Tls { get; set; }
 
     [Description(
@@ -111,7 +99,9 @@ public sealed class KvClusterSpec : ApiModel
         "client certificates, or removes this field. To make such a change, first set it to false.")]
     public bool? TlsProtection { get; set; }
 
-    [Description("Whether clients must log in, and the logins of the operator and of snapshot Jobs.")]
+    [Description(
+        "Whether clients must log in, and the logins of the operator and of snapshot Jobs. If it is unset or empty, " +
+        "the settings stay as they are.")]
     public AuthSpec? Auth { get; set; }
 
     [Description("CPU and memory requests and limits of each member.")]
@@ -139,7 +129,9 @@ public sealed class KvClusterSpec : ApiModel
     [Description("Settings of the Service that clients connect to. The Service has the same name as the cluster.")]
     public ClientServiceSpec? ClientService { get; set; }
 
-    [Description("Settings of the NetworkPolicy that restricts connections to the members.")]
+    [Description(
+        "Settings of the NetworkPolicy that restricts connections to the members. If it is unset or empty, the " +
+        "policy stays as it is.")]
     public NetworkPolicySpec? NetworkPolicy { get; set; }
 
     [Description("Settings of the PodDisruptionBudget that limits how many members a node drain can evict at once.")]
@@ -177,6 +169,14 @@ public sealed class KvClusterSpec : ApiModel
         "If true, the API server refuses to delete this KvCluster or its namespace. The condition DeletionProtected " +
         "shows whether it does.")]
     public bool? DeletionProtection { get; set; }
+
+    /// <summary>Returns a spec that has these three sections, and shares all other parts with this spec.</summary>
+    public KvClusterSpec With(TlsSpec? tls, NetworkPolicySpec? networkPolicy, AuthSpec? auth)
+    {
+        var copy = (KvClusterSpec)MemberwiseClone();
+        (copy.Tls, copy.NetworkPolicy, copy.Auth) = (tls, networkPolicy, auth);
+        return copy;
+    }
 }
 
 public enum ImagePullPolicy

@@ -140,6 +140,9 @@ public sealed class KvClusterStatus : ApiModel
     [Description("What the client and peer ports accept. Set once the cluster has formed.")]
     public KvTlsStatus? Tls { get; set; }
 
+    [Description("The settings that protect the cluster, including those that the spec leaves out.")]
+    public KvSecurityStatus? Security { get; set; }
+
     [Description("Progress of spec.hibernated. Absent while the cluster is awake.")]
     public KvHibernationStatus? Hibernation { get; set; }
 

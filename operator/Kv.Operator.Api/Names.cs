@@ -128,6 +128,10 @@ public static class Names
     /// it was created.</summary>
     public const string DefaultMemory = "kvoperator.io/default-memory";
 
+    /// <summary>On a claim, this annotation holds a copy of status.security as JSON, so that the settings last as long
+    /// as the data.</summary>
+    public const string Security = "kvoperator.io/security";
+
     /// <summary>On a Secret, this annotation holds the namespace and name of the KvUser that the Secret belongs
     /// to.</summary>
     public const string User = "kvoperator.io/user";

@@ -54,21 +54,21 @@ public enum ServiceKind
 
 public sealed class NetworkPolicySpec : ApiModel
 {
-    [Default]
     [Description(
         "If true, the operator creates a NetworkPolicy that lets only this cluster's members reach the peer port. " +
-        "The client and metrics ports stay open to all sources, unless you set clientsFrom and metricsFrom.")]
-    public bool Enabled { get; set; }
+        "If unset, it stays as it is, and a new cluster gets a policy only if you list sources.")]
+    public bool? Enabled { get; set; }
 
     [ItemsMaximum(32)]
     [Description(
-        "Sources that can reach the client port, besides the members, the operator and snapshot Jobs. If unset, all " +
-        "sources can.")]
+        "Sources that can reach the client port, besides the members, the operator and snapshot Jobs. If unset, an " +
+        "existing policy keeps its list, and a new policy admits all sources.")]
     public IList<NetworkSource>? ClientsFrom { get; set; }
 
     [ItemsMaximum(32)]
     [Description(
-        "Sources that can reach the metrics port, besides the members and the operator. If unset, all sources can.")]
+        "Sources that can reach the metrics port, besides the members and the operator. If unset, an existing " +
+        "policy keeps its list, and a new policy admits all sources.")]
     public IList<NetworkSource>? MetricsFrom { get; set; }
 
     [ItemsMaximum(32)]

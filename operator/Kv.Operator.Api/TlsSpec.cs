@@ -4,7 +4,6 @@ using Kv.Kubernetes.Entities;
 
 namespace Kv.Operator.Api;
 
-/// <summary>TLS is opt-in: a cluster without <c>spec.tls</c> uses plain text.</summary>
 [ValidationRule(
     "!has(self.client) || self.client.issuer != 'Secret' || has(self.client.secretName)",
     "spec.tls.client.secretName is required when spec.tls.client.issuer is Secret")]
@@ -19,15 +18,18 @@ namespace Kv.Operator.Api;
     "spec.tls.peer.issuerRef is required when spec.tls.peer.issuer is CertManager")]
 public sealed class TlsSpec : ApiModel
 {
-    [Description("Enables TLS for client connections. Set it to {} to use certificates issued by the operator.")]
+    [Description("TLS for client connections. If unset, the port stays as it is, and a new cluster gets TLS.")]
     public ClientTlsSpec? Client { get; set; }
 
-    [Description("Enables mutual TLS between members. Set it to {} to use certificates issued by the operator.")]
+    [Description("Mutual TLS between members. If unset, the port stays as it is, and a new cluster gets TLS.")]
     public PeerTlsSpec? Peer { get; set; }
 }
 
 public sealed class ClientTlsSpec : ApiModel
 {
+    [Description("If false, the client port uses only plain text, and the other fields have no effect.")]
+    public bool? Enabled { get; set; }
+
     [Default]
     [Description(
         "Source of the certificates: the operator's own CA (Operator), a Secret that you provide (Secret), or " +
@@ -42,9 +44,10 @@ public sealed class ClientTlsSpec : ApiModel
     [Description("The cert-manager issuer that signs the certificates. Required if issuer is CertManager.")]
     public IssuerReference? IssuerRef { get; set; }
 
-    [Default]
-    [Description("If true, clients must present a certificate signed by the same CA as the server certificate.")]
-    public bool RequireClientCertificate { get; set; }
+    [Description(
+        "If true, clients must present a certificate signed by the same CA as the server certificate. If unset, it " +
+        "stays as it is. When the port first gets TLS, it is true unless spec.auth.enabled is true.")]
+    public bool? RequireClientCertificate { get; set; }
 
     [Description("If true, the client port accepts plain text too, from any client. Use it while clients move to TLS.")]
     public bool? AllowPlainText { get; set; }
@@ -78,6 +81,9 @@ public sealed class ClientTlsSpec : ApiModel
 
 public sealed class PeerTlsSpec : ApiModel
 {
+    [Description("If false, the peer port uses only plain text, and the other fields have no effect.")]
+    public bool? Enabled { get; set; }
+
     [Default]
     [Description(
         "Source of the certificates: the operator's own CA (Operator), a Secret that you provide (Secret), or " +

@@ -57,6 +57,13 @@ namespace Kv.Operator.Api;
     "!has(oldSelf.spec) || !has(oldSelf.spec.standby) || (has(self.spec) && has(self.spec.standby)) || " +
     "(has(oldSelf.status) && has(oldSelf.status.clusterId))",
     "spec.standby cannot be removed from a standby: promote it with a KvRestore")]
+[ValidationRule(
+    $"{TlsProtectionRules.DoesNotGuardPeers} || {TlsProtectionRules.KeepsPeerTls}",
+    "spec.tls.peer cannot turn TLS off: first set spec.tlsProtection to false, in a change of its own")]
+[ValidationRule(
+    $"{TlsProtectionRules.DoesNotGuardClients} || {TlsProtectionRules.KeepsClientTls}",
+    "spec.tls.client cannot turn TLS off, allow plain text or stop requiring certificates: first set " +
+    "spec.tlsProtection to false, in a change of its own")]
 // The next two rules apply only to a new object, which is recognized by having no status. StorageSpec has the rules for
 // changes, so a stored object with a plain byte count stays valid.
 [ValidationRule(

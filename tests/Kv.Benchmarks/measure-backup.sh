@@ -34,7 +34,8 @@ bucket="s3: { bucket: backups, endpoint: '$endpoint', credentialsSecret: access 
 small="{ limits: { memory: 256Mi, ephemeral-storage: 100Mi } }"
 cluster() { # NAME FIELDS
     k apply -f - > /dev/null <<< "{ apiVersion: kvoperator.io/v1, kind: KvCluster, metadata: { name: $1 },
-        spec: { replicas: 1, storage: { size: 20Gi, quota: 8Gi, retention: { whenDeleted: Delete } }, $2 } }"
+        spec: { replicas: 1, storage: { size: 20Gi, quota: 8Gi, retention: { whenDeleted: Delete } },
+            tls: { client: { enabled: false }, peer: { enabled: false } }, $2 } }"
 }
 seconds() { # POD-SELECTOR STATUSES
     k get pods -l "$1" -o json | jq -r ".items[].status.$2[] | select(.name | IN(\"snapshot\", \"restore\")) |

@@ -144,7 +144,7 @@ internal sealed class ClusterSection(
     {
         // The URL follows the TLS mode that the status records as in force, because the spec may ask for a change that
         // is not complete. The spec counts only if the status records no mode.
-        TlsRecord tls = TlsInForce.Recorded(_status) ?? TlsInForce.Wanted(Cluster.Spec);
+        TlsRecord tls = TlsInForce.Recorded(_status) ?? TlsInForce.Wanted(Cluster);
         string scheme = tls.Client.UsesTls ? "https" : "http";
         string service = $"{scheme}://{Names.ClientServiceOf(Cluster.Name())}.{Cluster.Namespace()}.svc:2379";
         var facts = new List<(string Name, Markup Value)>

@@ -59,7 +59,9 @@ internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
         ? $"{Name} is hibernated, and a standby has replaced it. Use the other site."
         : $"{Name} is hibernated. To wake it, run {WakeCommand}";
 
-    public JsonNode? Spec => json["spec"];
+    /// <summary>The spec, with the security settings that it leaves out and that the operator keeps in force. A copy of
+    /// this spec therefore gives a new cluster that admits the same clients.</summary>
+    public JsonNode? Spec => field ??= SecuritySections.Complete(json);
 
     public JsonNode? Status => json["status"];
 
@@ -123,7 +125,7 @@ internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
     /// rollout. The spec is used only if the status has no mode.</summary>
     public bool UsesTls => Status.Text(StatusField.TlsClientMode) switch
     {
-        "" => Spec.At(SpecField.TlsClient) is not null,
+        "" => SecuritySections.TlsOf(Spec, SpecField.TlsClient) is not null,
         TlsModes.Tls or TlsModes.TlsPreferred => true,
         _ => false,
     };

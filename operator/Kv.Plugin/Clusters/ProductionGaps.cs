@@ -38,7 +38,7 @@ internal static class ProductionGaps
             (compacts, "compaction (spec.compaction), unless a client compacts"),
             (requiresCertificates,
                 "client certificates (spec.tls.client.requireClientCertificate, without allowPlainText)"),
-            (Has(SpecField.TlsPeer), "TLS between members (spec.tls.peer)"),
+            (SecuritySections.TlsOf(spec, SpecField.TlsPeer) is not null, "TLS between members (spec.tls.peer)"),
             (spec.IsTrue(SpecField.TlsProtection), "protection of the TLS settings (spec.tlsProtection)"),
             (spec.IsTrue(SpecField.AuthEnabled), "authentication (spec.auth.enabled)"),
             (spec.IsTrue(SpecField.NetworkPolicyEnabled), "a network policy (spec.networkPolicy.enabled)"),

@@ -88,6 +88,7 @@ internal static class StorageField
 /// <summary>The paths of fields within spec.tls.client.</summary>
 internal static class ClientTlsField
 {
+    public static readonly string Enabled = PathOf(nameof(ClientTlsSpec.Enabled));
     public static readonly string Issuer = PathOf(nameof(ClientTlsSpec.Issuer));
     public static readonly string IssuerRef = PathOf(nameof(ClientTlsSpec.IssuerRef));
     public static readonly string OperatorUser = PathOf(nameof(ClientTlsSpec.OperatorUser));

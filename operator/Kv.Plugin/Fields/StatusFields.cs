@@ -51,6 +51,7 @@ internal static class StatusField
     public static readonly string StandbyRevision = PathOf(nameof(KvClusterStatus.Standby.Revision));
     public static readonly string StandbySourceId = PathOf(nameof(KvClusterStatus.Standby.SourceId));
     public static readonly string StandbyTimeline = PathOf(nameof(KvClusterStatus.Standby.Timeline));
+    public static readonly string Security = PathOf(nameof(KvClusterStatus.Security));
     public static readonly string Tls = PathOf(nameof(KvClusterStatus.Tls));
     public static readonly string TlsClientMode = PathOf(nameof(KvClusterStatus.Tls.Client.Mode));
     public static readonly string TlsPeerMode = PathOf(nameof(KvClusterStatus.Tls.Peer.Mode));

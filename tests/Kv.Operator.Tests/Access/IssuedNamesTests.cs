@@ -85,7 +85,7 @@ public sealed class IssuedNamesTests : IDisposable
         new V1KvCluster
         {
             Metadata = new() { Name = "demo", NamespaceProperty = "default", Uid = "u-1" },
-            Spec = new KvClusterSpec { Tls = tls },
+            Spec = new KvClusterSpec { Tls = Ports.Only(tls) },
         },
         new OperatorDefaults());
 }

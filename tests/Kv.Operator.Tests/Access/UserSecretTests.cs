@@ -44,7 +44,7 @@ public sealed class UserSecretTests : IDisposable
     {
         await KeepAsync(User("default", "demo-client-tls"), Layout("default", "other"));
         ClusterLayout layout = Layout("default");
-        layout.Spec.Tls = new() { Client = new() { Issuer = CertificateIssuer.CertManager, IssuerRef = new() } };
+        layout.Cluster.Spec.Tls = new() { Client = new() { Issuer = CertificateIssuer.CertManager, IssuerRef = new() } };
 
         await Assert.ThrowsAsync<BlockedException>(() => new CertificateManager(_api, TimeProvider.System)
             .PrepareAsync(layout, mayChange: true, CancellationToken.None));
@@ -101,7 +101,11 @@ public sealed class UserSecretTests : IDisposable
     };
 
     private static ClusterLayout Layout(string space, string name = "demo") => new(
-        new V1KvCluster { Metadata = new() { Name = name, NamespaceProperty = space, Uid = $"{name}-{space}" } },
+        new V1KvCluster
+        {
+            Metadata = new() { Name = name, NamespaceProperty = space, Uid = $"{name}-{space}" },
+            Spec = new KvClusterSpec { Tls = Ports.Plain },
+        },
         new OperatorDefaults());
 
     private V1Secret SecretIn(string space) => _api.All<V1Secret>().Single(each => each.Namespace() == space);

@@ -8,30 +8,35 @@ namespace Kv.Operator.Tests.Api;
 [Kubernetes(KubernetesAttribute.Both)]
 public sealed class TlsChangeTests(ApiServerFixture server) : IClassFixture<ApiServerFixture>
 {
-    [Theory]
-    [InlineData("null", """{"tls":{"client":{}}}""", true)]
-    [InlineData("""{"client":{},"peer":{}}""", """{"tls":null}""", false)]
-    [InlineData("""{"client":{},"peer":{}}""", """{"tls":{"client":null}}""", false)]
-    public async Task TLS_can_be_turned_on_and_off(string tls, string patch, bool isOn)
-    {
-        JsonObject changed = await server.Client.MergeAsync(await CreateAsync(tls), Spec(patch));
+    private const string Closed = """{"client":{"requireClientCertificate":true},"peer":{}}""";
 
-        Assert.Equal(isOn, changed["spec"]?["tls"]?["client"] is not null);
+    [Fact]
+    public async Task The_API_server_adds_no_default_that_would_replace_a_setting_in_force()
+    {
+        string path = await server.ClusterAsync("""{ "tls": { "client": {} }, "networkPolicy": {} }""");
+
+        JsonNode spec = (await server.Client.GetAsync(path))["spec"]!;
+
+        Assert.Equal("""{"client":{"issuer":"Operator"}}""", spec["tls"]!.ToJsonString());
+        Assert.Equal("{}", spec["networkPolicy"]!.ToJsonString());
     }
 
     [Theory]
-    [InlineData("""{"tls":null}""")]
-    [InlineData("""{"tlsProtection":null}""")]
-    [InlineData("""{"tls":null,"tlsProtection":null}""")]
-    [InlineData("""{"tls":null,"tlsProtection":false}""")]
-    [InlineData("""{"tls":{"peer":null}}""")]
-    [InlineData("""{"tls":{"client":null}}""")]
-    [InlineData("""{"tls":{"client":{"requireClientCertificate":null}}}""")]
-    [InlineData("""{"tls":{"client":{"allowPlainText":true}}}""")]
-    public async Task Protected_TLS_is_weakened_only_after_the_protection_was_turned_off(string patch)
+    [InlineData(Closed, """{"tlsProtection":null}""")]
+    [InlineData(Closed, """{"tls":null,"tlsProtection":null}""")]
+    [InlineData(Closed, """{"tls":{"peer":{"enabled":false}},"tlsProtection":false}""")]
+    [InlineData(Closed, """{"tls":{"client":{"enabled":false}}}""")]
+    [InlineData(Closed, """{"tls":{"client":{"requireClientCertificate":false}}}""")]
+    [InlineData(Closed, """{"tls":{"client":{"allowPlainText":true}}}""")]
+    [InlineData("null", """{"tls":{"peer":{"enabled":false}}}""")]
+    [InlineData("null", """{"tls":{"client":{"enabled":false}}}""")]
+    [InlineData("null", """{"tls":{"client":{"requireClientCertificate":false}}}""")]
+    [InlineData("null", """{"tls":{"client":{"allowPlainText":true}}}""")]
+    public async Task Protected_TLS_is_weakened_only_after_the_protection_was_turned_off(string tls, string patch)
     {
-        string path = await CreateAsync("""{"client":{"requireClientCertificate":true},"peer":{}}""");
+        string path = await CreateAsync(tls);
         await server.Client.MergeAsync(path, Spec("""{"tlsProtection":true}"""));
+        await SetModeAsync(path, "Tls");
 
         var refused = await Assert.ThrowsAsync<ApiFaultException>(() => server.Client.MergeAsync(path, Spec(patch)));
         Assert.Contains("spec.tlsProtection", refused.Message, StringComparison.Ordinal);
@@ -40,14 +45,29 @@ public sealed class TlsChangeTests(ApiServerFixture server) : IClassFixture<ApiS
         await server.Client.MergeAsync(path, Spec(patch));
     }
 
+    [Theory]
+    [InlineData("""{"tls":null}""")]
+    [InlineData("""{"tls":{"peer":null}}""")]
+    [InlineData("""{"tls":{"client":{"requireClientCertificate":null}}}""")]
+    public async Task Protected_TLS_may_be_left_out_because_it_stays_in_force(string patch)
+    {
+        string path = await server.ClusterAsync($$"""{ "tlsProtection": true, "tls": {{Closed}} }""");
+
+        JsonObject changed = await server.Client.MergeAsync(path, Spec(patch));
+
+        Assert.Equal(2, changed.Number("metadata", "generation"));
+    }
+
     [Fact]
     public async Task Protected_TLS_can_be_turned_on_step_by_step()
     {
         string path = await server.ClusterAsync("""{ "tlsProtection": true }""");
+        await SetModeAsync(path, "Plain");
 
         await server.Client.MergeAsync(path, Spec("""{"tls":{"client":{"allowPlainText":true}}}"""));
+        await SetModeAsync(path, "TlsPreferred");
         await server.Client.MergeAsync(path, Spec("""{"tls":{"client":{"requireClientCertificate":true}}}"""));
-        await server.Client.MergeAsync(path, Spec("""{"tls":{"client":{"allowPlainText":null},"peer":{}}}"""));
+        await server.Client.MergeAsync(path, Spec("""{"tls":{"client":{"allowPlainText":false},"peer":{}}}"""));
     }
 
     [Fact]
@@ -60,6 +80,11 @@ public sealed class TlsChangeTests(ApiServerFixture server) : IClassFixture<ApiS
 
         Assert.Equal("kv.example", changed["spec"]?["tls"]?["client"]?["extraNames"]?[0]?.GetValue<string>());
     }
+
+    private Task<JsonObject> SetModeAsync(string path, string mode) => server.Client.MergeAsync(
+        $"{path}/status",
+        JsonFields.ParseObject(
+            $$"""{"status":{"tls":{"client":{"mode":"{{mode}}"},"peer":{"mode":"{{mode}}"} } } }"""));
 
     private static JsonObject Spec(string fields) => JsonFields.ParseObject($$"""{"spec":{{fields}}}""");
 

@@ -198,10 +198,10 @@ public sealed class ChartTests : IDisposable
         };
     }
 
-    /// <summary>TLS can be enabled with an empty object.</summary>
     [Theory]
-    [InlineData("{}", "http")]
-    [InlineData("""{"tls":{"peer":{}}}""", "http")]
+    [InlineData("{}", "https")]
+    [InlineData("""{"tls":{"client":{"enabled":false}}}""", "http")]
+    [InlineData("""{"tls":{"peer":{}}}""", "https")]
     [InlineData("""{"tls":{"client":{}}}""", "https")]
     [InlineData("""{"tls":{"client":{"issuer":"CertManager"}}}""", "https")]
     public async Task The_install_notes_show_the_served_URL_scheme(string spec, string scheme)

@@ -23,7 +23,7 @@ public sealed partial class InstallTests : IAsyncLifetime
         apiVersion: kvoperator.io/v1
         kind: KvCluster
         metadata: { name: demo }
-        spec: { replicas: 3, storage: { size: 1Gi } }
+        spec: { replicas: 3, storage: { size: 1Gi }, tls: { client: { enabled: false } } }
         """;
 
     /// <summary>Values that simulate a newer release: another default member version and other operator settings.

@@ -124,7 +124,7 @@ public sealed class FollowTests : IAsyncLifetime
         await FollowAsync(NotesIn(await FollowAsync(install[0])));
         await FollowAsync(install[1..]);
         await EndProcessAsync("demo-0");
-        await FollowAsync([.. Runbooks()]);
+        await FollowAsync([new DocCommand("", "source docs/examples/use-secret.sh demo-user-tls"), .. Runbooks()]);
         foreach (string page in TaskPages)
             await FollowAsync([.. Of(page)]);
         await FollowAsync([.. Of(DeletionPage).TakeWhile(command => command.Section != UninstallSection)]);
@@ -263,7 +263,7 @@ public sealed class FollowTests : IAsyncLifetime
             ["TMPDIR"] = _folder.Path,
             ["KV_HOSTS"] = _sandbox.HostsPath,
             ["ETCDCTL_API"] = "3",
-            ["ETCDCTL_ENDPOINTS"] = "http://demo.default.svc:2379",
+            ["ETCDCTL_ENDPOINTS"] = "https://demo.default.svc:2379",
         };
         foreach (string name in new[] { "HELM_CACHE_HOME", "HELM_CONFIG_HOME", "HELM_DATA_HOME" })
             variables[name] = _folder[name];

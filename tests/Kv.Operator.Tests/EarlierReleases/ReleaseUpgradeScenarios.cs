@@ -58,6 +58,47 @@ public sealed class ReleaseUpgradeScenarios(ScenarioFixture site, ITestOutputHel
     }
 
     [Fact]
+    public async Task An_open_cluster_and_a_closed_one_keep_their_clients_and_both_end_with_a_closed_peer_port()
+    {
+        Assert.SkipWhen(ScenarioFixture.IsForeign, "The test would replace the CRDs of this Kubernetes.");
+        await InstallPreviousAsync();
+        await using ScenarioCluster open = await CreateAsync("open", spec => spec.Replicas = 3);
+        await using ScenarioCluster closed = await CreateAsync("closed", spec =>
+        {
+            spec.Replicas = 3;
+            spec.Tls = new TlsSpec { Client = new() { RequireClientCertificate = true }, Peer = new() };
+            spec.NetworkPolicy = new NetworkPolicySpec { Enabled = true };
+        });
+        await closed.UntilAsync("be ready", ScenarioCluster.IsReady);
+        closed.Trust = await EtcdTrust.ReadAsync(site, $"{closed.Name}-user-tls");
+        await Task.WhenAll(open.UntilReadyAsync(), closed.UntilReadyAsync());
+        await using ScenarioLoad plainWriter = await ScenarioLoad.StartAsync(open, seed: 1);
+        await using ScenarioLoad tlsWriter = await ScenarioLoad.StartAsync(closed, seed: 2);
+
+        await ReplaceOperatorAsync(ReleaseBuild.Current, plainWriter, [open, closed]);
+        await closed.ChangeAsync($$"""{"version":"{{Releases.Current}}","tls":null,"networkPolicy":null}""");
+        await open.ChangeAsync($$"""{"version":"{{Releases.Current}}"}""");
+
+        (ScenarioCluster, string)[] expected = [(open, "ClientPortOpen"), (closed, "CredentialsRequired")];
+        foreach ((ScenarioCluster each, string reason) in expected)
+        {
+            V1KvCluster done = await each.UntilAsync(
+                "run the new release with TLS between its members",
+                now => ScenarioCluster.IsReady(now) && now.Status.Release == Releases.Current &&
+                    now.Status.Tls!.Peer!.Mode == TlsModes.Tls,
+                3 * ScenarioCluster.WaitTimeout);
+            Assert.Equal(reason, done.Status.Conditions!.Single(condition => condition.Type == "Open").Reason);
+        }
+
+        Assert.NotNull(await site.Client.GetAsync<V1NetworkPolicy>(closed.Name, site.Space));
+        foreach (ScenarioLoad writer in new[] { plainWriter, tlsWriter })
+        {
+            await writer.MoreAsync(WritesPerStep, ScenarioCluster.WaitTimeout);
+            output.WriteLine(await writer.MustHoldAsync());
+        }
+    }
+
+    [Fact]
     public async Task An_upgrade_in_the_middle_of_a_rollout_adds_no_restart()
     {
         Assert.SkipWhen(ScenarioFixture.IsForeign, "The test would replace the CRDs of this Kubernetes.");

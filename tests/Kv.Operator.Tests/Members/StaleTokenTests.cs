@@ -25,6 +25,7 @@ public sealed class StaleTokenTests
         }
 
         var cluster = new V1KvCluster { Metadata = new() { Name = "demo", NamespaceProperty = "default", Uid = "1" } };
+        cluster.Spec.Tls = Ports.Plain;
         var layout = new ClusterLayout(cluster, new OperatorDefaults());
         var statuses = new UserStatus(api, events: null!, TimeProvider.System); // only a problem causes an event
         var pass = new UserPass(api, layout, await member.StartAsync(), new AuthMemory(), statuses, TimeProvider.System)

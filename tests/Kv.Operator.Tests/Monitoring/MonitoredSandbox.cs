@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Text.Json.Nodes;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
 using Kv.Operator.Tests.Charts;
 using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Scenarios;
@@ -60,12 +62,14 @@ public sealed class MonitoredSandbox : IAsyncLifetime
         }
     }
 
-    /// <summary>Applies a KvCluster, and does not wait for it.</summary>
-    internal Task ApplyAsync(string name, string spec) => Kubectl.RunWithAsync(
-        $$"""
-        { "apiVersion": "kvoperator.io/v1", "kind": "KvCluster", "metadata": { "name": "{{name}}" }, "spec": {{spec}} }
-        """,
-        "apply", "-f", "-");
+    /// <summary>Applies a KvCluster with only the TLS that the spec asks for, and does not wait for it.</summary>
+    internal Task ApplyAsync(string name, string spec)
+    {
+        var cluster = KubernetesJson.Deserialize<V1KvCluster>($$"""{ "spec": {{spec}} }""");
+        cluster.Metadata = new() { Name = name };
+        cluster.Spec.Tls = Ports.Only(cluster.Spec.Tls);
+        return Kubectl.RunWithAsync(KubernetesJson.Serialize(cluster), "apply", "-f", "-");
+    }
 
     internal Task UntilReadyAsync(string name) => UntilAsync($"{name} is ready", async () =>
     {

@@ -22,7 +22,7 @@ public sealed class DayTwoTests
         {
             await changing.StepUntilAsync(() => changing.Events.Count > events || changing.IsInDesiredState());
             using Harness withdrawn = changing.Fork();
-            withdrawn.Change(cluster => cluster.Spec.Tls = null);
+            withdrawn.Change(cluster => cluster.Spec.Tls = Ports.Plain);
             await withdrawn.SettleAsync();
 
             Assert.All(withdrawn.Members.Members, each => Assert.Equal("http", new Uri(each.PeerUrl).Scheme));

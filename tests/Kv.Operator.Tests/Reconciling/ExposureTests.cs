@@ -12,17 +12,21 @@ namespace Kv.Operator.Tests.Reconciling;
 
 public sealed class ExposureTests
 {
-    private const string Mutual = "\"client\":{\"requireClientCertificate\":true}";
+    private const string NoClientTls = "\"client\":{\"enabled\":false}";
+    private const string NoPeerTls = "\"peer\":{\"enabled\":false}";
+    private const string NoTls = $"\"tls\":{Ports.PlainJson}";
 
     [Theory]
-    [InlineData("""{ "replicas":3 }""", true, "ClientPortOpen")]
-    [InlineData("""{ "tls":{ "client":{}, "peer":{} } }""", true, "ClientPortOpen")]
-    [InlineData("""{ "networkPolicy":{ "enabled":true } }""", true, "ClientPortOpen")]
-    [InlineData("""{ "networkPolicy":{ "clientsFrom":[] } }""", true, "ClientPortOpen")]
-    [InlineData("""{ "networkPolicy":{ "enabled":true, "clientsFrom":[] } }""", false, "NetworkPolicyOnly")]
-    [InlineData($$"""{ "tls":{ {{Mutual}} } }""", true, "PeerPortOpen")]
-    [InlineData($$"""{ "tls":{ {{Mutual}} }, "networkPolicy":{ "enabled":true } }""", false, "NetworkPolicyOnly")]
-    [InlineData($$"""{ "tls":{ {{Mutual}}, "peer":{} } }""", false, "CredentialsRequired")]
+    [InlineData("""{ "replicas":3 }""", false, "CredentialsRequired")]
+    [InlineData("""{ "tls":{ "client":{}, "peer":{} } }""", false, "CredentialsRequired")]
+    [InlineData($$"""{ "tls":{ {{NoClientTls}} } }""", true, "ClientPortOpen")]
+    [InlineData("""{ "tls":{ "client":{ "requireClientCertificate":false } } }""", true, "ClientPortOpen")]
+    [InlineData("""{ "tls":{ "client":{ "allowPlainText":true } } }""", true, "ClientPortOpen")]
+    [InlineData($$"""{ {{NoTls}}, "networkPolicy":{ "enabled":true } }""", true, "ClientPortOpen")]
+    [InlineData($$"""{ {{NoTls}}, "networkPolicy":{ "enabled":false, "clientsFrom":[] } }""", true, "ClientPortOpen")]
+    [InlineData($$"""{ {{NoTls}}, "networkPolicy":{ "clientsFrom":[] } }""", false, "NetworkPolicyOnly")]
+    [InlineData($$"""{ "tls":{ {{NoPeerTls}} } }""", true, "PeerPortOpen")]
+    [InlineData($$"""{ "tls":{ {{NoPeerTls}} }, "networkPolicy":{ "enabled":true } }""", false, "NetworkPolicyOnly")]
     public async Task The_status_one_event_and_the_chart_notes_warn_about_an_open_cluster(
         string spec, bool isOpen, string reason)
     {

@@ -31,7 +31,7 @@ public sealed class Harness : IDisposable
     private PlanTimeouts _times = new();
 
     /// <param name="replicas">The desired number of members.</param>
-    /// <param name="tls">The TLS spec.</param>
+    /// <param name="tls">The TLS settings. What they leave out is turned off.</param>
     /// <param name="isCacheBehind">Whether the operator first reads from a cache that may lag.</param>
     public Harness(int replicas = 3, TlsSpec? tls = null, bool isCacheBehind = false)
         : this(from: null, new ManualTime(Start), isCacheBehind)
@@ -39,7 +39,7 @@ public sealed class Harness : IDisposable
         Api.Add(new V1KvCluster
         {
             Metadata = new() { Name = "demo", NamespaceProperty = "default", Uid = Uid },
-            Spec = new KvClusterSpec { Replicas = replicas, Tls = tls },
+            Spec = new KvClusterSpec { Replicas = replicas, Tls = Ports.Only(tls) },
         });
     }
 
@@ -131,10 +131,20 @@ public sealed class Harness : IDisposable
         Api.Remove<V1Service>("demo");
         Api.Remove<V1Service>("demo-peers");
         Api.Remove<V1PodDisruptionBudget>("demo");
+        Api.Remove<V1NetworkPolicy>("demo");
+        foreach (V1Secret secret in Api.All<V1Secret>())
+        {
+            if (secret.OwnerReferences() is [{ Kind: "KvCluster" }])
+                Api.Remove<V1Secret>(secret.Name());
+        }
     }
 
+    /// <summary>Creates the KvCluster again, with a new UID, and with only the TLS that the spec asks for.</summary>
+    public void Apply(KvClusterSpec spec) =>
+        ApplyAsWritten(spec.With(Ports.Only(spec.Tls), spec.NetworkPolicy, spec.Auth));
+
     /// <summary>Creates the KvCluster again, with a new UID.</summary>
-    public void Apply(KvClusterSpec spec)
+    public void ApplyAsWritten(KvClusterSpec spec)
     {
         Api.Add(new V1KvCluster { Metadata = new() { Name = "demo", NamespaceProperty = "default" }, Spec = spec });
         Invariants.ClusterUid = Cluster!.Uid();
@@ -290,7 +300,7 @@ public sealed class Harness : IDisposable
 
     private bool IsAuthoritySteady(V1KvCluster cluster)
     {
-        if (cluster.Spec.Tls is null)
+        if (new ClusterLayout(cluster, new OperatorDefaults()).Tls is null)
             return true;
         V1Secret? authority = Api.All<V1Secret>().SingleOrDefault(secret => secret.Name() == "demo-ca");
         string asked = cluster.GetAnnotation(Names.RotateAuthority) ?? "";

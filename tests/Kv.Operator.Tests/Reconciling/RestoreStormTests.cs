@@ -27,10 +27,12 @@ public sealed class RestoreStormTests
         };
         using Harness world = await Scenario.Named(start).PrepareAsync(isCacheBehind: true);
         var storm = new RestoreStorm(world, random);
+        var omissions = new Omissions(world, seed);
         await storm.StepAsync();
 
         for (int round = 0; round < 8; round++)
         {
+            omissions.Strike();
             storm.Disturb();
             world.CallFaultInjector.Strike = CallFaultStrategies.Storm(random, percent: random.Next(3) * 2);
             for (int steps = random.Next(2, 20); steps > 0; steps--)

@@ -1,4 +1,5 @@
 using k8s.Models;
+using Kv.Kubernetes.Entities;
 using Kv.Operator.Access.Certificates;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Archives;
@@ -100,8 +101,10 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
             service.GetAnnotation(Names.HandOverTo) == "demo";
         bool wasIssued = call is { Before: V1Secret secret, After: not null } &&
             api.All<V1Certificate>().Any(asked => asked.Spec.SecretName == secret.Name() && IsOurs(asked));
+        bool belongsToData = call is { Before: V1Secret kept, After: not null } &&
+            api.All<V1PersistentVolumeClaim>().Any(claim => kept.IsOwnedBy(claim));
         Demand(
-            !isForeign || isResumed || isHandedOver || wasIssued || IsRestored(call),
+            !isForeign || isResumed || belongsToData || isHandedOver || wasIssued || IsRestored(call),
             $"{call.What} of what is not ours");
     }
 

@@ -65,7 +65,7 @@ public sealed record Scenario(string Name, int From, Action<Harness> Change)
             IsSecured = true,
         },
         new("turn TLS on", 3, harness => harness.Change(cluster =>
-            cluster.Spec.Tls = new TlsSpec { Client = new ClientTlsSpec(), Peer = new PeerTlsSpec() }))
+            cluster.Spec.Tls = Ports.Only(new TlsSpec { Client = new(), Peer = new() })))
         {
             IsDone = harness => harness.Cluster!.Status.Tls is { Client.Mode: "Tls", Peer.Mode: "Tls" },
         },

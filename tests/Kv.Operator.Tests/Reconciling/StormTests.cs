@@ -48,6 +48,9 @@ public sealed class StormTests
     {
         var random = new Random(seed);
         using var harness = new Harness(random.Next(1, 4), isCacheBehind: true);
+        var omissions = new Omissions(harness, seed);
+        if (seed % 2 == 0)
+            harness.Change(cluster => Omissions.Close(cluster.Spec));
         harness.Members.AreViewsLate = true;
         for (int change = 0; change < 6; change++)
         {
@@ -55,6 +58,7 @@ public sealed class StormTests
             int steps = random.Next(5, 120);
             for (int step = 0; step < steps; step++)
                 await StepAsync(harness, random);
+            omissions.Strike();
             ChangeMind(harness, random, change);
         }
 
@@ -63,6 +67,35 @@ public sealed class StormTests
         await harness.SettleAsync();
 
         Assert.Equal(harness.Cluster!.Spec.Replicas, harness.Members.VoterCount);
+    }
+
+    /// <summary><see cref="Omissions"/> checks each pod and policy that the operator writes.</summary>
+    [Theory]
+    [Seeds(40, Few = 6)]
+    public async Task Omitted_fields_never_change_who_is_admitted(int seed)
+    {
+        var random = new Random(seed);
+        using var harness = new Harness(isCacheBehind: true);
+        var omissions = new Omissions(harness, seed);
+        if (seed % 3 != 0)
+            harness.Change(cluster => Omissions.Close(cluster.Spec));
+        await harness.SettleAsync();
+        for (int change = 0; change < 6; change++)
+        {
+            omissions.Strike();
+            harness.Change(cluster => cluster.Spec.Options = new NodeOptions { MaxTxnOps = 10 + change });
+            if (random.Next(3) == 0)
+                harness.Change(cluster => cluster.Status = new KvClusterStatus());
+            harness.CallFaultInjector.Strike = CallFaultStrategies.Storm(random, percent: random.Next(0, 15));
+            for (int steps = random.Next(5, 40); steps > 0; steps--)
+                await StepAsync(harness, random);
+        }
+
+        harness.CallFaultInjector.Strike = null;
+        (harness.Cache.IsCut, harness.Cache.Lag) = (false, 0);
+        await harness.SettleAsync();
+
+        Assert.Equal(seed % 3 != 0 ? "CredentialsRequired" : "ClientPortOpen", SitePair.ReasonOf(harness, "Open"));
     }
 
     /// <summary>Clients write throughout. <see cref="SafetyInvariants"/> checks each deletion of a volume.</summary>

@@ -23,8 +23,10 @@ public sealed class SwitchoverStormTests
             isCacheBehind: true,
             prepare: sites => sites.Both.ElementAtOrDefault(earlierSite)?.Site!.HasEarlierImage = true);
         var storm = new Storm(pair, random);
+        Omissions[] omissions = [.. pair.Both.Select(world => new Omissions(world, seed))];
         for (int round = 0; round < 2; round++)
         {
+            Array.ForEach(omissions, each => each.Strike());
             if (round > 0)
                 await (random.Next(3) == 0 ? pair.RecreateAsStandbyAsync() : pair.TurnAroundAsync());
             for (int attempt = 0; !await storm.TrySwitchAsync(isCalm: attempt >= 3); attempt++)

@@ -70,6 +70,7 @@ public sealed class GoldenTests
     public void The_pods_of_an_earlier_operator_are_up_to_date(string name, string hash)
     {
         V1KvCluster copy = KubernetesJson.Clone(Layout(name).Cluster);
+        copy.Status = new KvClusterStatus { Phase = "Running" };
 
         Assert.Equal(hash, MemberPod.HashOf(new ClusterLayout(copy, Defaults)));
     }

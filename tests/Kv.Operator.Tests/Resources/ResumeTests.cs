@@ -18,7 +18,7 @@ public sealed class ResumeTests : IDisposable
         new V1KvCluster
         {
             Metadata = new V1ObjectMeta { Name = "demo", NamespaceProperty = "default", Uid = "u-1" },
-            Spec = new KvClusterSpec(),
+            Spec = new KvClusterSpec { Tls = Ports.Plain },
         },
         new OperatorDefaults());
 

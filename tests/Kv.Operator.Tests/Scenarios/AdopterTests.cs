@@ -71,6 +71,7 @@ public sealed class AdopterTests(ScenarioFixture site) : IClassFixture<ScenarioF
     {
         await using ScenarioCluster cluster = await ApplyAsync("gateway");
         await UserClient.UntilAsync(site, "apisix");
+        cluster.Trust = await EtcdTrust.ReadAsync(site, "gateway-user-tls");
         UserClient apisix = await UserClient.OfAsync(cluster, "apisix-etcd", "password=etcd-root-password");
 
         Assert.True(await apisix.CanWriteAsync("/apisix/routes/1"));

@@ -56,6 +56,7 @@ public sealed class AuditScenarios(ScenarioFixture site) : IClassFixture<Scenari
             spec:
               replicas: {{replicas}}
               storage: { size: 1Gi }
+              tls: {{Ports.PlainJson}}
               auth: { enabled: true }
               options: { logLevel: {{logLevel}} }
               pod: { flags: [--audit-log-output=stdout] }

@@ -98,7 +98,7 @@ public abstract class RollScenario(ScenarioFixture site, ITestOutputHelper outpu
 
     private async Task TurnTlsOnAsync(ScenarioCluster cluster, ScenarioLoad load)
     {
-        await cluster.ChangeAsync("""{"tls":{"client":{"requireClientCertificate":true},"peer":{}}}""");
+        await cluster.ChangeAsync("""{"tls":{"client":{"enabled":true},"peer":{"enabled":true}}}""");
         await UntilNamedAsync(cluster, "TlsPreferred");
         cluster.Trust = await EtcdTrust.ReadAsync(site, $"{cluster.Name}-user-tls");
         await MustOnlyUseAsync(cluster, load, "https");
@@ -107,7 +107,7 @@ public abstract class RollScenario(ScenarioFixture site, ITestOutputHelper outpu
 
     private async Task TurnTlsOffAsync(ScenarioCluster cluster, ScenarioLoad load)
     {
-        await cluster.ChangeAsync("""{"tls":null}""");
+        await cluster.ChangeAsync($$"""{"tls":{{Ports.PlainJson}}}""");
         await UntilNamedAsync(cluster, "PlainPreferred");
         cluster.Trust = null;
         await MustOnlyUseAsync(cluster, load, "http");

@@ -70,7 +70,8 @@ internal sealed class ScenarioCluster : IAsyncDisposable
     public static Task<ScenarioCluster> CreateAsync(ScenarioFixture site, string word, Action<KvClusterSpec> change) =>
         CreateNamedAsync(site, site.NextName(word), change);
 
-    /// <summary>Creates a KvCluster with a name chosen by the caller.</summary>
+    /// <summary>Creates a KvCluster with a name chosen by the caller. It has only the TLS that the caller asks for.
+    /// </summary>
     public static async Task<ScenarioCluster> CreateNamedAsync(
         ScenarioFixture site, string name, Action<KvClusterSpec> change)
     {
@@ -89,6 +90,8 @@ internal sealed class ScenarioCluster : IAsyncDisposable
         }
 
         change(desired.Spec);
+        if (!site.RunsEarlierOperator)
+            desired.Spec.Tls = Ports.Only(desired.Spec.Tls);
         await site.Client.CreateAsync(desired);
         return new ScenarioCluster(site, name);
     }

@@ -60,6 +60,9 @@ public sealed class ScenarioFixture : IAsyncLifetime
     /// <summary>False if the test installs an operator itself.</summary>
     internal bool HasOperator { get; init; } = true;
 
+    /// <summary>Whether the installed operator is that of an earlier release.</summary>
+    internal bool RunsEarlierOperator { get; private set; }
+
     /// <summary>The images of a sandbox. A test may add one before a pod uses it.</summary>
     internal ImageTable Images { get; } = new();
 
@@ -165,6 +168,7 @@ public sealed class ScenarioFixture : IAsyncLifetime
         await ApplyDefinitionsAsync(definitions ?? release);
         await ApplyRightsAsync(release);
         Operator.Start(release.Operator);
+        RunsEarlierOperator = release != ReleaseBuild.Current;
     }
 
     public async ValueTask InitializeAsync()

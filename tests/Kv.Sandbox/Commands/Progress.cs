@@ -115,7 +115,8 @@ internal sealed class Progress(IAnsiConsole console, SandboxCluster cluster, Sto
     private async Task<string> WriteCertificatesAsync(
         JsonObject each, SandboxFolder folder, CancellationToken cancellationToken)
     {
-        if (each.Map("spec", "tls", "client") is not { } tls)
+        JsonObject? now = await cluster.Client.FindAsync(each.To(Version, Plural), cancellationToken);
+        if (now.Map("status", "tls", "settings", "client") is not { } tls)
             return "";
         string name = each.Text("metadata", "name") ?? "";
         string space = each.Text("metadata", "namespace") ?? "";

@@ -414,6 +414,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
     internal static V1PersistentVolumeClaim NewVolume(ClusterLayout layout, ObservedCluster observed, string member)
     {
         V1PersistentVolumeClaim claim = MemberVolume.Build(layout, member);
+        claim.SetAnnotation(Names.Security, MemberVolume.SecurityOf(layout));
         claim.SetAnnotation(Names.RequestedClass, layout.Spec.Storage.StorageClassName);
         claim.SetAnnotation(Names.HasLogVolume, layout.Spec.Storage.Log is null ? null : "true");
         if (DefaultMemory.AppliesTo(layout, observed))

@@ -50,6 +50,11 @@ internal sealed class AdoptionPreflight(IKubernetesClient client, ClusterLayout 
             Mismatch($"etcd's clients connect to {urls[0]}, so they could not use the aliases. " +
                 $"Recreate this KvCluster {(layout.HasClientTls ? "without" : "with")} spec.tls.client.");
         }
+        else if (layout.HasClientTls && layout.Cluster.Spec.Tls?.Client is null)
+        {
+            Mismatch("etcd's clients would not trust the operator's CA, so they could not use the aliases. " +
+                "Name certificates from etcd's CA in spec.tls.client.");
+        }
     }
 
     /// <summary>Notes a problem for each member of the etcd cluster that would keep the operator's members from

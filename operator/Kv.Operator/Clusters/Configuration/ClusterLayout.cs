@@ -13,15 +13,20 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
     public const int PeerPort = 2380;
     public const int MetricsPort = 2381;
 
+    /// <summary>The size of the smallest cluster that keeps its quorum while a member restarts.</summary>
+    public const int RollingSizeMin = 3;
+
     private const long QuotaMax = 32L << 30;
     private const long FormerQuotaMax = 8L << 30;
 
     public V1KvCluster Cluster => cluster;
 
-    /// <summary>The spec that the operator acts on. This is normally the KvCluster's own spec. While the operator
-    /// refuses that spec as invalid, the members' settings in it are replaced by the last valid ones.</summary>
+    /// <summary>The spec that the operator acts on. This is the KvCluster's own spec, completed by
+    /// <see cref="SecuritySettings"/>. While the operator refuses that spec as invalid, the members' settings in it are
+    /// replaced by the last valid ones.</summary>
     public KvClusterSpec Spec { get; init; } =
-        (cluster.Status?.Settings?.Refused == true ? MemberSettings.WithLastValid(cluster) : null) ?? cluster.Spec;
+        (cluster.Status?.Settings?.Refused == true ? MemberSettings.WithLastValid(cluster) : null) ??
+        SecuritySettings.SpecOf(cluster);
 
     /// <summary>The image in the members' pods.</summary>
     public string MemberImage
@@ -33,19 +38,8 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
     /// <summary>The layout from which Jobs and the archiver (the pod that continuously backs up the cluster's log) are
     /// built. After a failed rollout, this layout has the newest settings with which a healthy member serves, so that
     /// those pods do not get the settings that have failed. In all other cases it is the present layout.</summary>
-    public ClusterLayout Working
-    {
-        get
-        {
-            if (cluster.Status is not { FailedRollout: not null, Settings.Templates: { } templates } status)
-                return this;
-            var served = templates.LastOrDefault(template =>
-                status.Members?.Any(member => member.Healthy == true && member.Served == template.Hash) == true);
-            if (served is null)
-                return this;
-            return WithTemplate(served.Spec) ?? this;
-        }
-    }
+    public ClusterLayout Working =>
+        cluster.Status?.FailedRollout is null ? this : WithTemplate(MemberSettings.LastServed(cluster.Status)) ?? this;
 
     public string Name => cluster.Name();
 
@@ -61,7 +55,7 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
 
     /// <summary>The TLS state that the client and peer ports have now. During a change of TLS, this state lags behind
     /// the spec.</summary>
-    public TlsRecord TlsState => TlsInForce.Recorded(cluster.Status) ?? TlsInForce.Wanted(Spec);
+    public TlsRecord TlsState => TlsInForce.Recorded(cluster.Status) ?? TlsInForce.Wanted(cluster);
 
     /// <summary>The TLS settings for which the operator maintains certificates; null if neither port needs any. During
     /// a change of TLS, the members may not use these settings yet.</summary>

@@ -52,6 +52,11 @@ internal static class MemberSettings
     public static KvClusterSpec? WithTemplate(KvClusterSpec spec, string? template) =>
         Overlay(PodFields, template, spec);
 
+    /// <summary>Returns the newest stored pod settings with which a healthy member serves; null if there are none.
+    /// </summary>
+    public static string? LastServed(KvClusterStatus? status) => status?.Settings?.Templates?.LastOrDefault(template =>
+        status.Members?.Any(member => member.Healthy == true && member.Served == template.Hash) == true)?.Spec;
+
     /// <summary>Returns a copy of the cluster's spec with the last valid settings from the status. Returns null if the
     /// status has no such settings, or if they may be outdated because an earlier release of the operator has managed
     /// the cluster since they were stored.</summary>
@@ -59,7 +64,7 @@ internal static class MemberSettings
     {
         if (cluster.Status?.Settings is not { } kept || kept.ObservedGeneration != cluster.Status.ObservedGeneration)
             return null;
-        KvClusterSpec? spec = Overlay(CheckedFields, kept.LastValid, cluster.Spec);
+        KvClusterSpec? spec = Overlay(CheckedFields, kept.LastValid, SecuritySettings.SpecOf(cluster));
 
         // The larger of the two replica counts applies, so that an invalid spec never removes a member, but can still
         // stop a scale-down that is in progress.

@@ -8,14 +8,17 @@ namespace Kv.Operator.Clusters.Configuration;
 internal static class TlsInForce
 {
     /// <summary>Returns the TLS state of the client and peer ports that the spec asks for.</summary>
-    public static TlsRecord Wanted(KvClusterSpec spec) => new(
-        new TlsState(spec.Tls?.Client switch
+    public static TlsRecord Wanted(V1KvCluster cluster)
+    {
+        TlsSpec? tls = WantedBy(cluster);
+        TlsMode client = tls?.Client switch
         {
             null => TlsMode.Plain,
             { AllowPlainText: true } => TlsMode.TlsPreferred,
             _ => TlsMode.Tls,
-        }),
-        new TlsState(spec.Tls?.Peer is null ? TlsMode.Plain : TlsMode.Tls));
+        };
+        return new TlsRecord(new TlsState(client), new TlsState(tls?.Peer is null ? TlsMode.Plain : TlsMode.Tls));
+    }
 
     /// <summary>Returns the TLS state of the ports that the status records; null until the cluster has
     /// formed.</summary>
@@ -34,24 +37,25 @@ internal static class TlsInForce
     /// given state; null if neither port needs certificates.</summary>
     public static TlsSpec? Settings(V1KvCluster cluster, TlsRecord state)
     {
-        TlsSpec? wanted = cluster.Spec.Tls;
+        TlsSpec? wanted = WantedBy(cluster);
         TlsSpec? before = cluster.Status?.Tls?.Settings;
         var settings = new TlsSpec
         {
-            Client = Choose(wanted?.Client, before?.Client, state.Client, HasNewIssuer(cluster, TlsPort.Client)),
-            Peer = Choose(wanted?.Peer, before?.Peer, state.Peer, HasNewIssuer(cluster, TlsPort.Peer)),
+            Client = Choose(wanted?.Client, before?.Client, state.Client, HasNewIssuer(wanted, before, TlsPort.Client)),
+            Peer = Choose(wanted?.Peer, before?.Peer, state.Peer, HasNewIssuer(wanted, before, TlsPort.Peer)),
         };
         return settings is { Client: null, Peer: null } ? null : settings;
     }
 
     /// <summary>Whether the spec takes a port's certificates from another issuer or Secret than the one that the status
     /// records as in use. Turning TLS on or off does not count.</summary>
-    public static bool HasNewIssuer(V1KvCluster cluster, TlsPort port)
-    {
-        string? wanted = SourceOf(cluster.Spec.Tls, port);
-        string? before = SourceOf(cluster.Status?.Tls?.Settings, port);
-        return wanted is not null && before is not null && wanted != before;
-    }
+    public static bool HasNewIssuer(V1KvCluster cluster, TlsPort port) =>
+        HasNewIssuer(WantedBy(cluster), cluster.Status?.Tls?.Settings, port);
+
+    private static TlsSpec? WantedBy(V1KvCluster cluster) => SecuritySettings.SpecOf(cluster).Tls;
+
+    private static bool HasNewIssuer(TlsSpec? wanted, TlsSpec? before, TlsPort port) =>
+        SourceOf(wanted, port) is { } next && SourceOf(before, port) is { } present && next != present;
 
     /// <summary>Chooses whether the spec's TLS settings or the earlier ones apply to a port. The earlier settings stay
     /// in force while TLS is being turned off, and during a change of the issuer until the members are to trust the new

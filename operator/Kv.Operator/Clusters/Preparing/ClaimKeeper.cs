@@ -11,16 +11,17 @@ using Kv.Operator.Resources.MemberPods;
 
 namespace Kv.Operator.Clusters.Preparing;
 
-/// <summary>Maintains two kinds of annotations on a cluster's data claims: those that stop Argo CD from deleting a
-/// claim, and the one that records where the claim's data was written (<see cref="ClaimHome"/>). Neither kind affects a
-/// pod. This class also keeps each log claim in step with its member's data claim.</summary>
+/// <summary>Maintains the annotations on a cluster's data claims that stop Argo CD from deleting a claim, that record
+/// where the claim's data was written (<see cref="ClaimHome"/>), and that hold the cluster's
+/// <see cref="SecuritySettings"/>. None of them affects a pod. This class also keeps each log claim in step with its
+/// member's data claim.</summary>
 internal sealed class ClaimKeeper(IKubernetesClient client)
 {
     private const string MemoryKey = "refused claim annotations";
 
-    /// <summary>Patches each of a cluster's claims that is out of date. A data claim gets the annotations that protect
-    /// it from Argo CD and say where its data was written. A claim for a write-ahead log gets the owner and the
-    /// retained label of its member's data claim, and the size in the spec.</summary>
+    /// <summary>Patches each of a cluster's claims that is out of date. A data claim gets its annotations. A claim for a
+    /// write-ahead log gets the owner and the retained label of its member's data claim, and the size in the spec.
+    /// </summary>
     /// <param name="state">The operator's memory between reconcile passes, in which this method notes forbidden
     /// patches.</param>
     public async Task KeepAsync(
@@ -51,9 +52,8 @@ internal sealed class ClaimKeeper(IKubernetesClient client)
         }
     }
 
-    /// <summary>Returns a copy of a member's data claim with the annotations that it lacks: those that stop Argo CD
-    /// from deleting the claim, and the one that says where its data was written. Returns null if the claim needs no
-    /// change, is being deleted, or is not a member's.</summary>
+    /// <summary>Returns a copy of a member's data claim with the annotations that it lacks. Returns null if the claim
+    /// needs no change, is being deleted, or is not a member's.</summary>
     private static V1PersistentVolumeClaim? Annotate(ClusterLayout layout, V1PersistentVolumeClaim claim)
     {
         if (!layout.IsNamedIn(claim) || !layout.IsMemberClaim(claim.Name()) || claim.DeletionTimestamp() is not null)
@@ -66,13 +66,17 @@ internal sealed class ClaimKeeper(IKubernetesClient client)
         // ID), and whose data was not itself copied here.
         bool needsHome = volume is { IsOurs: true, IsStale: false, MarkedFor: not 0, Origin: VolumeOrigin.Here } &&
             ClaimHome.Read(claim) != here;
-        if (!needsHome && MemberVolume.IsProtected(claim))
+        string security = MemberVolume.SecurityOf(layout);
+        bool needsSecurity = volume.IsOurs && claim.GetAnnotation(Names.Security) != security;
+        if (!needsHome && !needsSecurity && MemberVolume.IsProtected(claim))
             return null;
 
         V1PersistentVolumeClaim changed = KubernetesJson.Clone(claim);
         MemberVolume.Protect(changed);
         if (needsHome)
             changed.SetAnnotation(Names.Home, here.ToString());
+        if (needsSecurity)
+            changed.SetAnnotation(Names.Security, security);
         return changed;
     }
 }

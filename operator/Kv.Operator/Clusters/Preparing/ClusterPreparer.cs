@@ -25,6 +25,7 @@ internal sealed class ClusterPreparer(
     OperatorDefaults defaults,
     TimeProvider clock)
 {
+    private readonly SecurityRecall _security = new(client, defaults);
     private readonly SpecCheck _spec = new(client, defaults);
     private readonly ClaimKeeper _claims = new(client);
     private readonly AuthorityKeeper _authority = new(client, cached);
@@ -50,6 +51,7 @@ internal sealed class ClusterPreparer(
         if (!needsFinalizer)
             cluster = await DropFinalizerAsync(cluster, token);
         cluster = await DiscardRestoredStatusAsync(cluster, token);
+        cluster = await _security.RecallAsync(objects, cluster, token);
 
         (ClusterLayout layout, DesiredCluster desired) = await _spec.ReadAsync(cluster, times, token);
         DateTimeOffset? nextWindow =

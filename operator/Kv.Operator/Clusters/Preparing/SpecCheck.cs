@@ -21,7 +21,7 @@ internal sealed class SpecCheck(IKubernetesClient client, OperatorDefaults defau
     public async Task<(ClusterLayout Layout, DesiredCluster Desired)> ReadAsync(
         V1KvCluster cluster, PlanTimeouts times, CancellationToken cancellationToken)
     {
-        var layout = new ClusterLayout(cluster, defaults) { Spec = cluster.Spec };
+        var layout = new ClusterLayout(cluster, defaults) { Spec = SecuritySettings.SpecOf(cluster) };
         DesiredCluster desired = DesiredStateReader.Read(layout, times);
         string? problem = desired.Problem ?? await TryPodAsync(layout, desired, cancellationToken);
         if (problem is null || MemberSettings.WithLastValid(cluster) is not { } valid)

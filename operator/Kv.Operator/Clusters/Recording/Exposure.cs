@@ -15,16 +15,6 @@ public static class Exposure
 {
     public const string ConditionType = ConditionTypes.Open;
 
-    private static readonly Assessment ClientPortOpen = Assessment.True(
-        nameof(ClientPortOpen),
-        "Anyone who can reach the client port can read and write all data. Require client certificates, enable " +
-        "authentication, or restrict the port with spec.networkPolicy.clientsFrom.");
-
-    private static readonly Assessment PeerPortOpen = Assessment.True(
-        nameof(PeerPortOpen),
-        "The peer port accepts plain text, so anyone who can reach it can read and change data. " +
-        "Set spec.tls.peer or spec.networkPolicy.enabled.");
-
     private static readonly Assessment NetworkPolicyOnly = Assessment.False(
         nameof(NetworkPolicyOnly),
         "The cluster relies on its NetworkPolicy. It is open if the network plugin does not enforce policies.");
@@ -54,9 +44,9 @@ public static class Exposure
         NetworkPolicySpec? policy = layout.Spec.NetworkPolicy is { Enabled: true } enabled ? enabled : null;
         bool checksClients = checksCertificates || observation.IsAuthEnabled == true;
         if (!checksClients && policy?.ClientsFrom is null)
-            return ClientPortOpen;
+            return ClientPortOpen(layout);
         if (!RefusesPlainText(layout, pods, TlsPort.Peer))
-            return policy is null ? PeerPortOpen : NetworkPolicyOnly;
+            return policy is null ? PeerPortOpen(layout) : NetworkPolicyOnly;
         if (AdviceForPeers(layout, pods) is { } advice)
             return Assessment.True("PeerPortShared", $"The peer port accepts any certificate from its CA. {advice}");
         return checksClients ? CredentialsRequired : NetworkPolicyOnly;
@@ -69,6 +59,40 @@ public static class Exposure
         bool wasOpen = StoredConditions.Find(before, ConditionType)?.Status == "True";
         if (!wasOpen && StoredConditions.Find(written.Status, ConditionType) is { Status: "True" } open)
             events.Publish(written, isWarning: true, EventReasons.Open, open.Message);
+    }
+
+    /// <summary>Describes an open client port, with the steps that are left to close it without losing a client.
+    /// </summary>
+    private static Assessment ClientPortOpen(ClusterLayout layout)
+    {
+        string secret = layout.Tls?.Client is null or { Issuer: not CertificateIssuer.Secret }
+            ? $"the certificate in the Secret {layout.UserTlsSecret}"
+            : "a certificate";
+        string steps = layout.Spec.Tls?.Client switch
+        {
+            null => "To close it: (1) Set spec.tls.client to { enabled: true, requireClientCertificate: true, " +
+                $"allowPlainText: true }}. (2) Let each client use https and {secret}. " +
+                "(3) Set allowPlainText to false.",
+            { RequireClientCertificate: false } when layout.Spec.Auth?.Enabled != true =>
+                $"To close it: (1) Let each client use {secret}. (2) Set spec.tls.client.requireClientCertificate " +
+                "to true, and allowPlainText to false.",
+            { AllowPlainText: true } =>
+                $"To close it: (1) Let each client use https and {secret}. (2) Set spec.tls.client.allowPlainText " +
+                "to false.",
+            _ => "This ends when the operator has applied the spec.",
+        };
+        return Assessment.True(
+            nameof(ClientPortOpen), $"Anyone who can reach the client port can read and write all data. {steps}");
+    }
+
+    private static Assessment PeerPortOpen(ClusterLayout layout)
+    {
+        string steps = layout.Spec.Tls?.Peer is null
+            ? "To close it, set spec.tls.peer.enabled to true. The members then restart twice, one at a time."
+            : "This ends when the operator has restarted the members with TLS.";
+        return Assessment.True(
+            nameof(PeerPortOpen),
+            $"The peer port accepts plain text, so anyone who can reach it can read and change data. {steps}");
     }
 
     /// <summary>Returns the value of the condition Open that the status stores; null if there is none, or if it was

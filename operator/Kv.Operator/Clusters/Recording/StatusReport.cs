@@ -31,6 +31,7 @@ public static class StatusReport
         VersionReport.Write(status, layout, context);
         SetStorage(status, layout, observation, context);
         SetCertificates(status, layout, observation, context);
+        status.Security = SecurityOf(layout, context);
         status.Settings = SettingsOf(layout, context) ?? status.Settings;
         status.Adoption = AdoptionReport.Make(context, status.Adoption);
 
@@ -90,6 +91,17 @@ public static class StatusReport
         if (observation.AuthorityRotation is { } rotation)
             status.AuthorityRotation = rotation.Length > 0 ? rotation : null;
         status.Tls = TlsReport.Make(layout, context, observation.Pods);
+    }
+
+    /// <summary>Builds status.security. If etcd members have joined over a plain peer port, the operator must not close
+    /// that port by itself later, because it cannot change theirs.</summary>
+    private static KvSecurityStatus SecurityOf(ClusterLayout layout, PlanContext context)
+    {
+        KvSecurityStatus security = SecuritySettings.Of(layout.Cluster);
+        bool isPlainByOmission = layout.Cluster.Spec.Tls?.Peer is null && !layout.HasPeerTls;
+        if (isPlainByOmission && context.Others.Any())
+            security.Tls!.Peer = new PeerTlsSpec { Enabled = false };
+        return security;
     }
 
     /// <summary>Clears the status fields that described a cluster as the one that a standby follows, when that cluster

@@ -1,5 +1,6 @@
 using k8s.Models;
 using Kv.Kubernetes.Entities;
+using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 
@@ -30,6 +31,10 @@ public static class MemberVolume
         foreach ((string key, string option) in ArgoOptions)
             claim.SetAnnotation(key, string.Join(',', OptionsOf(claim, key).Union([option])));
     }
+
+    /// <summary>The value of the annotation <see cref="Names.Security"/>.</summary>
+    public static string SecurityOf(ClusterLayout layout) =>
+        KubernetesJson.Serialize(SecuritySettings.Of(layout.Cluster));
 
     /// <summary>Builds the PersistentVolumeClaim for a member's data. The claim has no owner reference, and is
     /// annotated so that Argo CD leaves it alone, because only the operator knows when the data may be

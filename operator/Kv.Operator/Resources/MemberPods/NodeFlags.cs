@@ -109,7 +109,7 @@ internal static class NodeFlags
         {
             yield return $"--cert-file={clientFolder}/tls.crt";
             yield return $"--key-file={clientFolder}/tls.key";
-            if (layout.Tls!.Client!.RequireClientCertificate)
+            if (layout.Tls!.Client!.RequireClientCertificate == true)
             {
                 yield return RequireClientCertificate;
                 yield return $"--trusted-ca-file={clientFolder}/ca.crt";

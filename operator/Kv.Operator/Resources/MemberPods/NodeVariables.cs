@@ -46,7 +46,7 @@ internal static class NodeVariables
         if (!layout.HasClientTls || layout.Tls?.Client is not { } tls)
             yield break;
         yield return new V1EnvVar { Name = $"{Etcdctl}CACERT", Value = $"{tlsFolder}/ca.crt" };
-        if (tls.RequireClientCertificate)
+        if (tls.RequireClientCertificate == true)
         {
             yield return new V1EnvVar { Name = $"{Etcdctl}CERT", Value = $"{tlsFolder}/tls.crt" };
             yield return new V1EnvVar { Name = $"{Etcdctl}KEY", Value = $"{tlsFolder}/tls.key" };

@@ -11,9 +11,6 @@ internal static class PeerAdmission
 {
     private const string Flag = "--peer-cert-allowed-hostname=";
 
-    /// <summary>The size of the smallest cluster that keeps its quorum while a member restarts.</summary>
-    private const int RollingSizeMin = 3;
-
     /// <summary>Whether the members must accept peers with any host name, because an existing etcd cluster is still
     /// being adopted (taken over while it runs) and the spec lists no allowed hosts. The operator cannot know which
     /// certificates the members of that etcd cluster present.</summary>
@@ -36,7 +33,7 @@ internal static class PeerAdmission
     /// only with three or more members. The flag is not part of the template hash, because an upgrade of the operator
     /// must not interrupt a cluster of one or two members. The status of such a cluster asks its owner to restart the
     /// members instead.</summary>
-    public static bool IsRolledOut(ClusterLayout layout) => layout.Spec.Replicas >= RollingSizeMin;
+    public static bool IsRolledOut(ClusterLayout layout) => layout.Spec.Replicas >= ClusterLayout.RollingSizeMin;
 
     private static bool IsWanted(ClusterLayout layout) => layout.HasPeerTls && !AdmitsUnknownEtcds(layout);
 }

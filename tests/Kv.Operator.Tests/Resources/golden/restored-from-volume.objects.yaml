@@ -124,7 +124,7 @@ kind: Pod
 metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555557"
-    kvoperator.io/template-hash: fdcba2bb85ba908a
+    kvoperator.io/template-hash: "7a957cf1e4eaf8cf"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: copy
@@ -156,14 +156,23 @@ spec:
   - args:
     - "--name=copy-0"
     - "--data-dir=/var/lib/kv/data"
-    - "--listen-peer-urls=http://0.0.0.0:2380"
-    - "--listen-client-urls=http://0.0.0.0:2379"
+    - "--listen-peer-urls=https://0.0.0.0:2380"
+    - "--listen-client-urls=https://0.0.0.0:2379"
     - "--listen-metrics-urls=http://0.0.0.0:2381"
-    - "--initial-advertise-peer-urls=http://copy-0.copy-peers.default.svc.cluster.local:2380"
-    - "--advertise-client-urls=http://copy-0.copy-peers.default.svc.cluster.local:2379"
+    - "--initial-advertise-peer-urls=https://copy-0.copy-peers.default.svc.cluster.local:2380"
+    - "--advertise-client-urls=https://copy-0.copy-peers.default.svc.cluster.local:2379"
     - "--initial-cluster-token=11111111-2222-3333-4444-555555555557"
     - "--quota-backend-bytes=805306368"
-    - "--initial-cluster=copy-0=http://copy-0.copy-peers.default.svc.cluster.local:2380"
+    - "--cert-file=/etc/kv/client-tls/tls.crt"
+    - "--key-file=/etc/kv/client-tls/tls.key"
+    - "--client-cert-auth=true"
+    - "--trusted-ca-file=/etc/kv/client-tls/ca.crt"
+    - "--peer-cert-file=/etc/kv/peer-tls/tls.crt"
+    - "--peer-key-file=/etc/kv/peer-tls/tls.key"
+    - "--peer-client-cert-auth=true"
+    - "--peer-trusted-ca-file=/etc/kv/peer-tls/ca.crt"
+    - "--peer-cert-allowed-hostname=copy-0.copy-peers.default.svc.cluster.local"
+    - "--initial-cluster=copy-0=https://copy-0.copy-peers.default.svc.cluster.local:2380"
     - "--initial-cluster-state=new"
     - "--data-marker=/tmp/has-data"
     env:
@@ -173,6 +182,12 @@ spec:
           fieldPath: status.podIP
     - name: DOTNET_EnableDiagnostics
       value: "0"
+    - name: ETCDCTL_CACERT
+      value: /etc/kv/client-tls/ca.crt
+    - name: ETCDCTL_CERT
+      value: /etc/kv/client-tls/tls.crt
+    - name: ETCDCTL_KEY
+      value: /etc/kv/client-tls/tls.key
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "kvoperator/kv-node:3.7.1"
@@ -218,6 +233,12 @@ spec:
       name: data
     - mountPath: /tmp
       name: tmp
+    - mountPath: /etc/kv/client-tls
+      name: client-tls
+      readOnly: true
+    - mountPath: /etc/kv/peer-tls
+      name: peer-tls
+      readOnly: true
   enableServiceLinks: false
   hostname: copy-0
   initContainers:
@@ -228,9 +249,9 @@ spec:
     - "--data-dir=/var/lib/kv/data"
     - "--data-marker=/tmp/has-data"
     - "--name=copy-0"
-    - "--initial-cluster=copy-0=http://copy-0.copy-peers.default.svc.cluster.local:2380"
+    - "--initial-cluster=copy-0=https://copy-0.copy-peers.default.svc.cluster.local:2380"
     - "--initial-cluster-token=11111111-2222-3333-4444-555555555557"
-    - "--initial-advertise-peer-urls=http://copy-0.copy-peers.default.svc.cluster.local:2380"
+    - "--initial-advertise-peer-urls=https://copy-0.copy-peers.default.svc.cluster.local:2380"
     env:
     - name: DOTNET_EnableDiagnostics
       value: "0"
@@ -278,6 +299,14 @@ spec:
       claimName: data-copy-0
   - emptyDir: {}
     name: tmp
+  - name: client-tls
+    secret:
+      defaultMode: 416
+      secretName: copy-client-tls
+  - name: peer-tls
+    secret:
+      defaultMode: 416
+      secretName: copy-peer-tls
   - name: snapshot
     persistentVolumeClaim:
       claimName: backups
@@ -288,7 +317,7 @@ kind: Pod
 metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555557"
-    kvoperator.io/template-hash: fdcba2bb85ba908a
+    kvoperator.io/template-hash: "7a957cf1e4eaf8cf"
     kvoperator.io/recovery: "3"
   labels:
     app.kubernetes.io/name: kv-node
@@ -321,14 +350,23 @@ spec:
   - args:
     - "--name=copy-1"
     - "--data-dir=/var/lib/kv/data"
-    - "--listen-peer-urls=http://0.0.0.0:2380"
-    - "--listen-client-urls=http://0.0.0.0:2379"
+    - "--listen-peer-urls=https://0.0.0.0:2380"
+    - "--listen-client-urls=https://0.0.0.0:2379"
     - "--listen-metrics-urls=http://0.0.0.0:2381"
-    - "--initial-advertise-peer-urls=http://copy-1.copy-peers.default.svc.cluster.local:2380"
-    - "--advertise-client-urls=http://copy-1.copy-peers.default.svc.cluster.local:2379"
+    - "--initial-advertise-peer-urls=https://copy-1.copy-peers.default.svc.cluster.local:2380"
+    - "--advertise-client-urls=https://copy-1.copy-peers.default.svc.cluster.local:2379"
     - "--initial-cluster-token=11111111-2222-3333-4444-555555555557"
     - "--quota-backend-bytes=805306368"
-    - "--initial-cluster=copy-1=http://copy-1.copy-peers.default.svc.cluster.local:2380"
+    - "--cert-file=/etc/kv/client-tls/tls.crt"
+    - "--key-file=/etc/kv/client-tls/tls.key"
+    - "--client-cert-auth=true"
+    - "--trusted-ca-file=/etc/kv/client-tls/ca.crt"
+    - "--peer-cert-file=/etc/kv/peer-tls/tls.crt"
+    - "--peer-key-file=/etc/kv/peer-tls/tls.key"
+    - "--peer-client-cert-auth=true"
+    - "--peer-trusted-ca-file=/etc/kv/peer-tls/ca.crt"
+    - "--peer-cert-allowed-hostname=copy-1.copy-peers.default.svc.cluster.local"
+    - "--initial-cluster=copy-1=https://copy-1.copy-peers.default.svc.cluster.local:2380"
     - "--initial-cluster-state=existing"
     - "--force-new-cluster=true"
     env:
@@ -338,6 +376,12 @@ spec:
           fieldPath: status.podIP
     - name: DOTNET_EnableDiagnostics
       value: "0"
+    - name: ETCDCTL_CACERT
+      value: /etc/kv/client-tls/ca.crt
+    - name: ETCDCTL_CERT
+      value: /etc/kv/client-tls/tls.crt
+    - name: ETCDCTL_KEY
+      value: /etc/kv/client-tls/tls.key
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "kvoperator/kv-node:3.7.1"
@@ -383,6 +427,12 @@ spec:
       name: data
     - mountPath: /tmp
       name: tmp
+    - mountPath: /etc/kv/client-tls
+      name: client-tls
+      readOnly: true
+    - mountPath: /etc/kv/peer-tls
+      name: peer-tls
+      readOnly: true
   enableServiceLinks: false
   hostname: copy-1
   initContainers:
@@ -434,14 +484,22 @@ spec:
       claimName: data-copy-1
   - emptyDir: {}
     name: tmp
+  - name: client-tls
+    secret:
+      defaultMode: 416
+      secretName: copy-client-tls
+  - name: peer-tls
+    secret:
+      defaultMode: 416
+      secretName: copy-peer-tls
 ---
 apiVersion: v1
 kind: Pod
 metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555557"
-    kvoperator.io/template-hash: fdcba2bb85ba908a
-    kvoperator.io/initial-cluster: "copy-0=http://copy-0.copy-peers.default.svc.cluster.local:2380,copy-1=http://copy-1.copy-peers.default.svc.cluster.local:2380"
+    kvoperator.io/template-hash: "7a957cf1e4eaf8cf"
+    kvoperator.io/initial-cluster: "copy-0=https://copy-0.copy-peers.default.svc.cluster.local:2380,copy-1=https://copy-1.copy-peers.default.svc.cluster.local:2380"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: copy
@@ -473,14 +531,23 @@ spec:
   - args:
     - "--name=copy-1"
     - "--data-dir=/var/lib/kv/data"
-    - "--listen-peer-urls=http://0.0.0.0:2380"
-    - "--listen-client-urls=http://0.0.0.0:2379"
+    - "--listen-peer-urls=https://0.0.0.0:2380"
+    - "--listen-client-urls=https://0.0.0.0:2379"
     - "--listen-metrics-urls=http://0.0.0.0:2381"
-    - "--initial-advertise-peer-urls=http://copy-1.copy-peers.default.svc.cluster.local:2380"
-    - "--advertise-client-urls=http://copy-1.copy-peers.default.svc.cluster.local:2379"
+    - "--initial-advertise-peer-urls=https://copy-1.copy-peers.default.svc.cluster.local:2380"
+    - "--advertise-client-urls=https://copy-1.copy-peers.default.svc.cluster.local:2379"
     - "--initial-cluster-token=11111111-2222-3333-4444-555555555557"
     - "--quota-backend-bytes=805306368"
-    - "--initial-cluster=copy-0=http://copy-0.copy-peers.default.svc.cluster.local:2380,copy-1=http://copy-1.copy-peers.default.svc.cluster.local:2380"
+    - "--cert-file=/etc/kv/client-tls/tls.crt"
+    - "--key-file=/etc/kv/client-tls/tls.key"
+    - "--client-cert-auth=true"
+    - "--trusted-ca-file=/etc/kv/client-tls/ca.crt"
+    - "--peer-cert-file=/etc/kv/peer-tls/tls.crt"
+    - "--peer-key-file=/etc/kv/peer-tls/tls.key"
+    - "--peer-client-cert-auth=true"
+    - "--peer-trusted-ca-file=/etc/kv/peer-tls/ca.crt"
+    - "--peer-cert-allowed-hostname=copy-1.copy-peers.default.svc.cluster.local"
+    - "--initial-cluster=copy-0=https://copy-0.copy-peers.default.svc.cluster.local:2380,copy-1=https://copy-1.copy-peers.default.svc.cluster.local:2380"
     - "--initial-cluster-state=existing"
     - "--data-marker=/tmp/has-data"
     env:
@@ -490,6 +557,12 @@ spec:
           fieldPath: status.podIP
     - name: DOTNET_EnableDiagnostics
       value: "0"
+    - name: ETCDCTL_CACERT
+      value: /etc/kv/client-tls/ca.crt
+    - name: ETCDCTL_CERT
+      value: /etc/kv/client-tls/tls.crt
+    - name: ETCDCTL_KEY
+      value: /etc/kv/client-tls/tls.key
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "kvoperator/kv-node:3.7.1"
@@ -535,6 +608,12 @@ spec:
       name: data
     - mountPath: /tmp
       name: tmp
+    - mountPath: /etc/kv/client-tls
+      name: client-tls
+      readOnly: true
+    - mountPath: /etc/kv/peer-tls
+      name: peer-tls
+      readOnly: true
   enableServiceLinks: false
   hostname: copy-1
   securityContext:
@@ -561,13 +640,21 @@ spec:
       claimName: data-copy-1
   - emptyDir: {}
     name: tmp
+  - name: client-tls
+    secret:
+      defaultMode: 416
+      secretName: copy-client-tls
+  - name: peer-tls
+    secret:
+      defaultMode: 416
+      secretName: copy-peer-tls
 ---
 apiVersion: v1
 kind: Pod
 metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555557"
-    kvoperator.io/template-hash: fdcba2bb85ba908a
+    kvoperator.io/template-hash: "7a957cf1e4eaf8cf"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: copy
@@ -600,14 +687,23 @@ spec:
   - args:
     - "--name=copy-1"
     - "--data-dir=/var/lib/kv/data"
-    - "--listen-peer-urls=http://0.0.0.0:2380"
-    - "--listen-client-urls=http://0.0.0.0:2379"
+    - "--listen-peer-urls=https://0.0.0.0:2380"
+    - "--listen-client-urls=https://0.0.0.0:2379"
     - "--listen-metrics-urls=http://0.0.0.0:2381"
-    - "--initial-advertise-peer-urls=http://copy-1.copy-peers.default.svc.cluster.local:2380"
-    - "--advertise-client-urls=http://copy-1.copy-peers.default.svc.cluster.local:2379"
+    - "--initial-advertise-peer-urls=https://copy-1.copy-peers.default.svc.cluster.local:2380"
+    - "--advertise-client-urls=https://copy-1.copy-peers.default.svc.cluster.local:2379"
     - "--initial-cluster-token=11111111-2222-3333-4444-555555555557"
     - "--quota-backend-bytes=805306368"
-    - "--initial-cluster=copy-1=http://copy-1.copy-peers.default.svc.cluster.local:2380"
+    - "--cert-file=/etc/kv/client-tls/tls.crt"
+    - "--key-file=/etc/kv/client-tls/tls.key"
+    - "--client-cert-auth=true"
+    - "--trusted-ca-file=/etc/kv/client-tls/ca.crt"
+    - "--peer-cert-file=/etc/kv/peer-tls/tls.crt"
+    - "--peer-key-file=/etc/kv/peer-tls/tls.key"
+    - "--peer-client-cert-auth=true"
+    - "--peer-trusted-ca-file=/etc/kv/peer-tls/ca.crt"
+    - "--peer-cert-allowed-hostname=copy-1.copy-peers.default.svc.cluster.local"
+    - "--initial-cluster=copy-1=https://copy-1.copy-peers.default.svc.cluster.local:2380"
     - "--initial-cluster-state=existing"
     env:
     - name: POD_IP
@@ -616,6 +712,12 @@ spec:
           fieldPath: status.podIP
     - name: DOTNET_EnableDiagnostics
       value: "0"
+    - name: ETCDCTL_CACERT
+      value: /etc/kv/client-tls/ca.crt
+    - name: ETCDCTL_CERT
+      value: /etc/kv/client-tls/tls.crt
+    - name: ETCDCTL_KEY
+      value: /etc/kv/client-tls/tls.key
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "kvoperator/kv-node:3.7.1"
@@ -661,6 +763,12 @@ spec:
       name: data
     - mountPath: /tmp
       name: tmp
+    - mountPath: /etc/kv/client-tls
+      name: client-tls
+      readOnly: true
+    - mountPath: /etc/kv/peer-tls
+      name: peer-tls
+      readOnly: true
   enableServiceLinks: false
   hostname: copy-1
   securityContext:
@@ -687,3 +795,11 @@ spec:
       claimName: data-copy-1
   - emptyDir: {}
     name: tmp
+  - name: client-tls
+    secret:
+      defaultMode: 416
+      secretName: copy-client-tls
+  - name: peer-tls
+    secret:
+      defaultMode: 416
+      secretName: copy-peer-tls

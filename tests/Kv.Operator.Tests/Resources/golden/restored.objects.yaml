@@ -124,7 +124,7 @@ kind: Pod
 metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555556"
-    kvoperator.io/template-hash: "852dfa70e792b1dc"
+    kvoperator.io/template-hash: "0c001d9c1e9729ca"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: copy
@@ -156,14 +156,23 @@ spec:
   - args:
     - "--name=copy-0"
     - "--data-dir=/var/lib/kv/data"
-    - "--listen-peer-urls=http://0.0.0.0:2380"
-    - "--listen-client-urls=http://0.0.0.0:2379"
+    - "--listen-peer-urls=https://0.0.0.0:2380"
+    - "--listen-client-urls=https://0.0.0.0:2379"
     - "--listen-metrics-urls=http://0.0.0.0:2381"
-    - "--initial-advertise-peer-urls=http://copy-0.copy-peers.default.svc.cluster.local:2380"
-    - "--advertise-client-urls=http://copy-0.copy-peers.default.svc.cluster.local:2379"
+    - "--initial-advertise-peer-urls=https://copy-0.copy-peers.default.svc.cluster.local:2380"
+    - "--advertise-client-urls=https://copy-0.copy-peers.default.svc.cluster.local:2379"
     - "--initial-cluster-token=11111111-2222-3333-4444-555555555556"
     - "--quota-backend-bytes=8053063680"
-    - "--initial-cluster=copy-0=http://copy-0.copy-peers.default.svc.cluster.local:2380"
+    - "--cert-file=/etc/kv/client-tls/tls.crt"
+    - "--key-file=/etc/kv/client-tls/tls.key"
+    - "--client-cert-auth=true"
+    - "--trusted-ca-file=/etc/kv/client-tls/ca.crt"
+    - "--peer-cert-file=/etc/kv/peer-tls/tls.crt"
+    - "--peer-key-file=/etc/kv/peer-tls/tls.key"
+    - "--peer-client-cert-auth=true"
+    - "--peer-trusted-ca-file=/etc/kv/peer-tls/ca.crt"
+    - "--peer-cert-allowed-hostname=copy-0.copy-peers.default.svc.cluster.local"
+    - "--initial-cluster=copy-0=https://copy-0.copy-peers.default.svc.cluster.local:2380"
     - "--initial-cluster-state=new"
     - "--data-marker=/tmp/has-data"
     env:
@@ -185,6 +194,12 @@ spec:
       value: "service.name=copy,service.namespace=default,service.instance.id=copy-0,k8s.namespace.name=default,k8s.pod.name=copy-0,k8s.container.name=kv-node,k8s.node.name=$(NODE_NAME)"
     - name: OTEL_EXPORTER_OTLP_ENDPOINT
       value: "http://collector.observability:4317"
+    - name: ETCDCTL_CACERT
+      value: /etc/kv/client-tls/ca.crt
+    - name: ETCDCTL_CERT
+      value: /etc/kv/client-tls/tls.crt
+    - name: ETCDCTL_KEY
+      value: /etc/kv/client-tls/tls.key
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "kvoperator/kv-node:3.7.1"
@@ -233,6 +248,12 @@ spec:
       name: data
     - mountPath: /tmp
       name: tmp
+    - mountPath: /etc/kv/client-tls
+      name: client-tls
+      readOnly: true
+    - mountPath: /etc/kv/peer-tls
+      name: peer-tls
+      readOnly: true
   enableServiceLinks: false
   hostname: copy-0
   initContainers:
@@ -243,9 +264,9 @@ spec:
     - "--data-dir=/var/lib/kv/data"
     - "--data-marker=/tmp/has-data"
     - "--name=copy-0"
-    - "--initial-cluster=copy-0=http://copy-0.copy-peers.default.svc.cluster.local:2380"
+    - "--initial-cluster=copy-0=https://copy-0.copy-peers.default.svc.cluster.local:2380"
     - "--initial-cluster-token=11111111-2222-3333-4444-555555555556"
-    - "--initial-advertise-peer-urls=http://copy-0.copy-peers.default.svc.cluster.local:2380"
+    - "--initial-advertise-peer-urls=https://copy-0.copy-peers.default.svc.cluster.local:2380"
     - "--bump-revision=1000000000"
     - "--mark-compacted"
     - "--s3-endpoint=https://store.example"
@@ -321,13 +342,21 @@ spec:
       claimName: data-copy-0
   - emptyDir: {}
     name: tmp
+  - name: client-tls
+    secret:
+      defaultMode: 416
+      secretName: copy-client-tls
+  - name: peer-tls
+    secret:
+      defaultMode: 416
+      secretName: copy-peer-tls
 ---
 apiVersion: v1
 kind: Pod
 metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555556"
-    kvoperator.io/template-hash: "852dfa70e792b1dc"
+    kvoperator.io/template-hash: "0c001d9c1e9729ca"
     kvoperator.io/recovery: "3"
   labels:
     app.kubernetes.io/name: kv-node
@@ -360,14 +389,23 @@ spec:
   - args:
     - "--name=copy-1"
     - "--data-dir=/var/lib/kv/data"
-    - "--listen-peer-urls=http://0.0.0.0:2380"
-    - "--listen-client-urls=http://0.0.0.0:2379"
+    - "--listen-peer-urls=https://0.0.0.0:2380"
+    - "--listen-client-urls=https://0.0.0.0:2379"
     - "--listen-metrics-urls=http://0.0.0.0:2381"
-    - "--initial-advertise-peer-urls=http://copy-1.copy-peers.default.svc.cluster.local:2380"
-    - "--advertise-client-urls=http://copy-1.copy-peers.default.svc.cluster.local:2379"
+    - "--initial-advertise-peer-urls=https://copy-1.copy-peers.default.svc.cluster.local:2380"
+    - "--advertise-client-urls=https://copy-1.copy-peers.default.svc.cluster.local:2379"
     - "--initial-cluster-token=11111111-2222-3333-4444-555555555556"
     - "--quota-backend-bytes=8053063680"
-    - "--initial-cluster=copy-1=http://copy-1.copy-peers.default.svc.cluster.local:2380"
+    - "--cert-file=/etc/kv/client-tls/tls.crt"
+    - "--key-file=/etc/kv/client-tls/tls.key"
+    - "--client-cert-auth=true"
+    - "--trusted-ca-file=/etc/kv/client-tls/ca.crt"
+    - "--peer-cert-file=/etc/kv/peer-tls/tls.crt"
+    - "--peer-key-file=/etc/kv/peer-tls/tls.key"
+    - "--peer-client-cert-auth=true"
+    - "--peer-trusted-ca-file=/etc/kv/peer-tls/ca.crt"
+    - "--peer-cert-allowed-hostname=copy-1.copy-peers.default.svc.cluster.local"
+    - "--initial-cluster=copy-1=https://copy-1.copy-peers.default.svc.cluster.local:2380"
     - "--initial-cluster-state=existing"
     - "--force-new-cluster=true"
     env:
@@ -389,6 +427,12 @@ spec:
       value: "service.name=copy,service.namespace=default,service.instance.id=copy-1,k8s.namespace.name=default,k8s.pod.name=copy-1,k8s.container.name=kv-node,k8s.node.name=$(NODE_NAME)"
     - name: OTEL_EXPORTER_OTLP_ENDPOINT
       value: "http://collector.observability:4317"
+    - name: ETCDCTL_CACERT
+      value: /etc/kv/client-tls/ca.crt
+    - name: ETCDCTL_CERT
+      value: /etc/kv/client-tls/tls.crt
+    - name: ETCDCTL_KEY
+      value: /etc/kv/client-tls/tls.key
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "kvoperator/kv-node:3.7.1"
@@ -437,6 +481,12 @@ spec:
       name: data
     - mountPath: /tmp
       name: tmp
+    - mountPath: /etc/kv/client-tls
+      name: client-tls
+      readOnly: true
+    - mountPath: /etc/kv/peer-tls
+      name: peer-tls
+      readOnly: true
   enableServiceLinks: false
   hostname: copy-1
   initContainers:
@@ -491,14 +541,22 @@ spec:
       claimName: data-copy-1
   - emptyDir: {}
     name: tmp
+  - name: client-tls
+    secret:
+      defaultMode: 416
+      secretName: copy-client-tls
+  - name: peer-tls
+    secret:
+      defaultMode: 416
+      secretName: copy-peer-tls
 ---
 apiVersion: v1
 kind: Pod
 metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555556"
-    kvoperator.io/template-hash: "852dfa70e792b1dc"
-    kvoperator.io/initial-cluster: "copy-0=http://copy-0.copy-peers.default.svc.cluster.local:2380,copy-1=http://copy-1.copy-peers.default.svc.cluster.local:2380"
+    kvoperator.io/template-hash: "0c001d9c1e9729ca"
+    kvoperator.io/initial-cluster: "copy-0=https://copy-0.copy-peers.default.svc.cluster.local:2380,copy-1=https://copy-1.copy-peers.default.svc.cluster.local:2380"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: copy
@@ -530,14 +588,23 @@ spec:
   - args:
     - "--name=copy-1"
     - "--data-dir=/var/lib/kv/data"
-    - "--listen-peer-urls=http://0.0.0.0:2380"
-    - "--listen-client-urls=http://0.0.0.0:2379"
+    - "--listen-peer-urls=https://0.0.0.0:2380"
+    - "--listen-client-urls=https://0.0.0.0:2379"
     - "--listen-metrics-urls=http://0.0.0.0:2381"
-    - "--initial-advertise-peer-urls=http://copy-1.copy-peers.default.svc.cluster.local:2380"
-    - "--advertise-client-urls=http://copy-1.copy-peers.default.svc.cluster.local:2379"
+    - "--initial-advertise-peer-urls=https://copy-1.copy-peers.default.svc.cluster.local:2380"
+    - "--advertise-client-urls=https://copy-1.copy-peers.default.svc.cluster.local:2379"
     - "--initial-cluster-token=11111111-2222-3333-4444-555555555556"
     - "--quota-backend-bytes=8053063680"
-    - "--initial-cluster=copy-0=http://copy-0.copy-peers.default.svc.cluster.local:2380,copy-1=http://copy-1.copy-peers.default.svc.cluster.local:2380"
+    - "--cert-file=/etc/kv/client-tls/tls.crt"
+    - "--key-file=/etc/kv/client-tls/tls.key"
+    - "--client-cert-auth=true"
+    - "--trusted-ca-file=/etc/kv/client-tls/ca.crt"
+    - "--peer-cert-file=/etc/kv/peer-tls/tls.crt"
+    - "--peer-key-file=/etc/kv/peer-tls/tls.key"
+    - "--peer-client-cert-auth=true"
+    - "--peer-trusted-ca-file=/etc/kv/peer-tls/ca.crt"
+    - "--peer-cert-allowed-hostname=copy-1.copy-peers.default.svc.cluster.local"
+    - "--initial-cluster=copy-0=https://copy-0.copy-peers.default.svc.cluster.local:2380,copy-1=https://copy-1.copy-peers.default.svc.cluster.local:2380"
     - "--initial-cluster-state=existing"
     - "--data-marker=/tmp/has-data"
     env:
@@ -559,6 +626,12 @@ spec:
       value: "service.name=copy,service.namespace=default,service.instance.id=copy-1,k8s.namespace.name=default,k8s.pod.name=copy-1,k8s.container.name=kv-node,k8s.node.name=$(NODE_NAME)"
     - name: OTEL_EXPORTER_OTLP_ENDPOINT
       value: "http://collector.observability:4317"
+    - name: ETCDCTL_CACERT
+      value: /etc/kv/client-tls/ca.crt
+    - name: ETCDCTL_CERT
+      value: /etc/kv/client-tls/tls.crt
+    - name: ETCDCTL_KEY
+      value: /etc/kv/client-tls/tls.key
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "kvoperator/kv-node:3.7.1"
@@ -607,6 +680,12 @@ spec:
       name: data
     - mountPath: /tmp
       name: tmp
+    - mountPath: /etc/kv/client-tls
+      name: client-tls
+      readOnly: true
+    - mountPath: /etc/kv/peer-tls
+      name: peer-tls
+      readOnly: true
   enableServiceLinks: false
   hostname: copy-1
   securityContext:
@@ -633,13 +712,21 @@ spec:
       claimName: data-copy-1
   - emptyDir: {}
     name: tmp
+  - name: client-tls
+    secret:
+      defaultMode: 416
+      secretName: copy-client-tls
+  - name: peer-tls
+    secret:
+      defaultMode: 416
+      secretName: copy-peer-tls
 ---
 apiVersion: v1
 kind: Pod
 metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555556"
-    kvoperator.io/template-hash: "852dfa70e792b1dc"
+    kvoperator.io/template-hash: "0c001d9c1e9729ca"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: copy
@@ -672,14 +759,23 @@ spec:
   - args:
     - "--name=copy-1"
     - "--data-dir=/var/lib/kv/data"
-    - "--listen-peer-urls=http://0.0.0.0:2380"
-    - "--listen-client-urls=http://0.0.0.0:2379"
+    - "--listen-peer-urls=https://0.0.0.0:2380"
+    - "--listen-client-urls=https://0.0.0.0:2379"
     - "--listen-metrics-urls=http://0.0.0.0:2381"
-    - "--initial-advertise-peer-urls=http://copy-1.copy-peers.default.svc.cluster.local:2380"
-    - "--advertise-client-urls=http://copy-1.copy-peers.default.svc.cluster.local:2379"
+    - "--initial-advertise-peer-urls=https://copy-1.copy-peers.default.svc.cluster.local:2380"
+    - "--advertise-client-urls=https://copy-1.copy-peers.default.svc.cluster.local:2379"
     - "--initial-cluster-token=11111111-2222-3333-4444-555555555556"
     - "--quota-backend-bytes=8053063680"
-    - "--initial-cluster=copy-1=http://copy-1.copy-peers.default.svc.cluster.local:2380"
+    - "--cert-file=/etc/kv/client-tls/tls.crt"
+    - "--key-file=/etc/kv/client-tls/tls.key"
+    - "--client-cert-auth=true"
+    - "--trusted-ca-file=/etc/kv/client-tls/ca.crt"
+    - "--peer-cert-file=/etc/kv/peer-tls/tls.crt"
+    - "--peer-key-file=/etc/kv/peer-tls/tls.key"
+    - "--peer-client-cert-auth=true"
+    - "--peer-trusted-ca-file=/etc/kv/peer-tls/ca.crt"
+    - "--peer-cert-allowed-hostname=copy-1.copy-peers.default.svc.cluster.local"
+    - "--initial-cluster=copy-1=https://copy-1.copy-peers.default.svc.cluster.local:2380"
     - "--initial-cluster-state=existing"
     env:
     - name: POD_IP
@@ -700,6 +796,12 @@ spec:
       value: "service.name=copy,service.namespace=default,service.instance.id=copy-1,k8s.namespace.name=default,k8s.pod.name=copy-1,k8s.container.name=kv-node,k8s.node.name=$(NODE_NAME)"
     - name: OTEL_EXPORTER_OTLP_ENDPOINT
       value: "http://collector.observability:4317"
+    - name: ETCDCTL_CACERT
+      value: /etc/kv/client-tls/ca.crt
+    - name: ETCDCTL_CERT
+      value: /etc/kv/client-tls/tls.crt
+    - name: ETCDCTL_KEY
+      value: /etc/kv/client-tls/tls.key
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "kvoperator/kv-node:3.7.1"
@@ -748,6 +850,12 @@ spec:
       name: data
     - mountPath: /tmp
       name: tmp
+    - mountPath: /etc/kv/client-tls
+      name: client-tls
+      readOnly: true
+    - mountPath: /etc/kv/peer-tls
+      name: peer-tls
+      readOnly: true
   enableServiceLinks: false
   hostname: copy-1
   securityContext:
@@ -774,3 +882,11 @@ spec:
       claimName: data-copy-1
   - emptyDir: {}
     name: tmp
+  - name: client-tls
+    secret:
+      defaultMode: 416
+      secretName: copy-client-tls
+  - name: peer-tls
+    secret:
+      defaultMode: 416
+      secretName: copy-peer-tls

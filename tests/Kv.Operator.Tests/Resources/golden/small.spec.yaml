@@ -1,4 +1,4 @@
-# The five lines of the README.
+# A manifest with hardly any settings.
 apiVersion: kvoperator.io/v1
 kind: KvCluster
 metadata: { name: demo, namespace: default, uid: 11111111-2222-3333-4444-555555555555 }

@@ -124,7 +124,7 @@ kind: Pod
 metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
-    kvoperator.io/template-hash: "172d557fb3ec2d12"
+    kvoperator.io/template-hash: "3ea5a8d4a3c8d64d"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: demo
@@ -168,14 +168,23 @@ spec:
   - args:
     - "--name=demo-0"
     - "--data-dir=/var/lib/kv/data"
-    - "--listen-peer-urls=http://0.0.0.0:2380"
-    - "--listen-client-urls=http://0.0.0.0:2379"
+    - "--listen-peer-urls=https://0.0.0.0:2380"
+    - "--listen-client-urls=https://0.0.0.0:2379"
     - "--listen-metrics-urls=http://0.0.0.0:2381"
-    - "--initial-advertise-peer-urls=http://demo-0.demo-peers.default.svc.cluster.local:2380"
-    - "--advertise-client-urls=http://demo-0.demo-peers.default.svc.cluster.local:2379"
+    - "--initial-advertise-peer-urls=https://demo-0.demo-peers.default.svc.cluster.local:2380"
+    - "--advertise-client-urls=https://demo-0.demo-peers.default.svc.cluster.local:2379"
     - "--initial-cluster-token=11111111-2222-3333-4444-555555555555"
     - "--quota-backend-bytes=1181116007"
-    - "--initial-cluster=demo-0=http://demo-0.demo-peers.default.svc.cluster.local:2380"
+    - "--cert-file=/etc/kv/client-tls/tls.crt"
+    - "--key-file=/etc/kv/client-tls/tls.key"
+    - "--client-cert-auth=true"
+    - "--trusted-ca-file=/etc/kv/client-tls/ca.crt"
+    - "--peer-cert-file=/etc/kv/peer-tls/tls.crt"
+    - "--peer-key-file=/etc/kv/peer-tls/tls.key"
+    - "--peer-client-cert-auth=true"
+    - "--peer-trusted-ca-file=/etc/kv/peer-tls/ca.crt"
+    - "--peer-cert-allowed-hostname=demo-0.demo-peers.default.svc.cluster.local"
+    - "--initial-cluster=demo-0=https://demo-0.demo-peers.default.svc.cluster.local:2380"
     - "--initial-cluster-state=new"
     - "--data-marker=/tmp/has-data"
     env:
@@ -185,6 +194,12 @@ spec:
           fieldPath: status.podIP
     - name: DOTNET_EnableDiagnostics
       value: "0"
+    - name: ETCDCTL_CACERT
+      value: /etc/kv/client-tls/ca.crt
+    - name: ETCDCTL_CERT
+      value: /etc/kv/client-tls/tls.crt
+    - name: ETCDCTL_KEY
+      value: /etc/kv/client-tls/tls.key
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "kvoperator/kv-node:3.7.1"
@@ -240,6 +255,12 @@ spec:
       name: data
     - mountPath: /tmp
       name: tmp
+    - mountPath: /etc/kv/client-tls
+      name: client-tls
+      readOnly: true
+    - mountPath: /etc/kv/peer-tls
+      name: peer-tls
+      readOnly: true
   enableServiceLinks: false
   hostname: demo-0
   imagePullSecrets:
@@ -274,14 +295,22 @@ spec:
       claimName: data-demo-0
   - emptyDir: {}
     name: tmp
+  - name: client-tls
+    secret:
+      defaultMode: 416
+      secretName: demo-client-tls
+  - name: peer-tls
+    secret:
+      defaultMode: 416
+      secretName: demo-peer-tls
 ---
 apiVersion: v1
 kind: Pod
 metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
-    kvoperator.io/template-hash: "172d557fb3ec2d12"
-    kvoperator.io/initial-cluster: "demo-0=http://demo-0.demo-peers.default.svc.cluster.local:2380,demo-1=http://demo-1.demo-peers.default.svc.cluster.local:2380"
+    kvoperator.io/template-hash: "3ea5a8d4a3c8d64d"
+    kvoperator.io/initial-cluster: "demo-0=https://demo-0.demo-peers.default.svc.cluster.local:2380,demo-1=https://demo-1.demo-peers.default.svc.cluster.local:2380"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: demo
@@ -325,14 +354,23 @@ spec:
   - args:
     - "--name=demo-1"
     - "--data-dir=/var/lib/kv/data"
-    - "--listen-peer-urls=http://0.0.0.0:2380"
-    - "--listen-client-urls=http://0.0.0.0:2379"
+    - "--listen-peer-urls=https://0.0.0.0:2380"
+    - "--listen-client-urls=https://0.0.0.0:2379"
     - "--listen-metrics-urls=http://0.0.0.0:2381"
-    - "--initial-advertise-peer-urls=http://demo-1.demo-peers.default.svc.cluster.local:2380"
-    - "--advertise-client-urls=http://demo-1.demo-peers.default.svc.cluster.local:2379"
+    - "--initial-advertise-peer-urls=https://demo-1.demo-peers.default.svc.cluster.local:2380"
+    - "--advertise-client-urls=https://demo-1.demo-peers.default.svc.cluster.local:2379"
     - "--initial-cluster-token=11111111-2222-3333-4444-555555555555"
     - "--quota-backend-bytes=1181116007"
-    - "--initial-cluster=demo-0=http://demo-0.demo-peers.default.svc.cluster.local:2380,demo-1=http://demo-1.demo-peers.default.svc.cluster.local:2380"
+    - "--cert-file=/etc/kv/client-tls/tls.crt"
+    - "--key-file=/etc/kv/client-tls/tls.key"
+    - "--client-cert-auth=true"
+    - "--trusted-ca-file=/etc/kv/client-tls/ca.crt"
+    - "--peer-cert-file=/etc/kv/peer-tls/tls.crt"
+    - "--peer-key-file=/etc/kv/peer-tls/tls.key"
+    - "--peer-client-cert-auth=true"
+    - "--peer-trusted-ca-file=/etc/kv/peer-tls/ca.crt"
+    - "--peer-cert-allowed-hostname=demo-1.demo-peers.default.svc.cluster.local"
+    - "--initial-cluster=demo-0=https://demo-0.demo-peers.default.svc.cluster.local:2380,demo-1=https://demo-1.demo-peers.default.svc.cluster.local:2380"
     - "--initial-cluster-state=existing"
     - "--data-marker=/tmp/has-data"
     env:
@@ -342,6 +380,12 @@ spec:
           fieldPath: status.podIP
     - name: DOTNET_EnableDiagnostics
       value: "0"
+    - name: ETCDCTL_CACERT
+      value: /etc/kv/client-tls/ca.crt
+    - name: ETCDCTL_CERT
+      value: /etc/kv/client-tls/tls.crt
+    - name: ETCDCTL_KEY
+      value: /etc/kv/client-tls/tls.key
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "kvoperator/kv-node:3.7.1"
@@ -397,6 +441,12 @@ spec:
       name: data
     - mountPath: /tmp
       name: tmp
+    - mountPath: /etc/kv/client-tls
+      name: client-tls
+      readOnly: true
+    - mountPath: /etc/kv/peer-tls
+      name: peer-tls
+      readOnly: true
   enableServiceLinks: false
   hostname: demo-1
   imagePullSecrets:
@@ -431,13 +481,21 @@ spec:
       claimName: data-demo-1
   - emptyDir: {}
     name: tmp
+  - name: client-tls
+    secret:
+      defaultMode: 416
+      secretName: demo-client-tls
+  - name: peer-tls
+    secret:
+      defaultMode: 416
+      secretName: demo-peer-tls
 ---
 apiVersion: v1
 kind: Pod
 metadata:
   annotations:
     kvoperator.io/cluster-uid: "11111111-2222-3333-4444-555555555555"
-    kvoperator.io/template-hash: "172d557fb3ec2d12"
+    kvoperator.io/template-hash: "3ea5a8d4a3c8d64d"
   labels:
     app.kubernetes.io/name: kv-node
     app.kubernetes.io/instance: demo
@@ -482,14 +540,23 @@ spec:
   - args:
     - "--name=demo-1"
     - "--data-dir=/var/lib/kv/data"
-    - "--listen-peer-urls=http://0.0.0.0:2380"
-    - "--listen-client-urls=http://0.0.0.0:2379"
+    - "--listen-peer-urls=https://0.0.0.0:2380"
+    - "--listen-client-urls=https://0.0.0.0:2379"
     - "--listen-metrics-urls=http://0.0.0.0:2381"
-    - "--initial-advertise-peer-urls=http://demo-1.demo-peers.default.svc.cluster.local:2380"
-    - "--advertise-client-urls=http://demo-1.demo-peers.default.svc.cluster.local:2379"
+    - "--initial-advertise-peer-urls=https://demo-1.demo-peers.default.svc.cluster.local:2380"
+    - "--advertise-client-urls=https://demo-1.demo-peers.default.svc.cluster.local:2379"
     - "--initial-cluster-token=11111111-2222-3333-4444-555555555555"
     - "--quota-backend-bytes=1181116007"
-    - "--initial-cluster=demo-1=http://demo-1.demo-peers.default.svc.cluster.local:2380"
+    - "--cert-file=/etc/kv/client-tls/tls.crt"
+    - "--key-file=/etc/kv/client-tls/tls.key"
+    - "--client-cert-auth=true"
+    - "--trusted-ca-file=/etc/kv/client-tls/ca.crt"
+    - "--peer-cert-file=/etc/kv/peer-tls/tls.crt"
+    - "--peer-key-file=/etc/kv/peer-tls/tls.key"
+    - "--peer-client-cert-auth=true"
+    - "--peer-trusted-ca-file=/etc/kv/peer-tls/ca.crt"
+    - "--peer-cert-allowed-hostname=demo-1.demo-peers.default.svc.cluster.local"
+    - "--initial-cluster=demo-1=https://demo-1.demo-peers.default.svc.cluster.local:2380"
     - "--initial-cluster-state=existing"
     env:
     - name: POD_IP
@@ -498,6 +565,12 @@ spec:
           fieldPath: status.podIP
     - name: DOTNET_EnableDiagnostics
       value: "0"
+    - name: ETCDCTL_CACERT
+      value: /etc/kv/client-tls/ca.crt
+    - name: ETCDCTL_CERT
+      value: /etc/kv/client-tls/tls.crt
+    - name: ETCDCTL_KEY
+      value: /etc/kv/client-tls/tls.key
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "kvoperator/kv-node:3.7.1"
@@ -553,6 +626,12 @@ spec:
       name: data
     - mountPath: /tmp
       name: tmp
+    - mountPath: /etc/kv/client-tls
+      name: client-tls
+      readOnly: true
+    - mountPath: /etc/kv/peer-tls
+      name: peer-tls
+      readOnly: true
   enableServiceLinks: false
   hostname: demo-1
   imagePullSecrets:
@@ -587,3 +666,11 @@ spec:
       claimName: data-demo-1
   - emptyDir: {}
     name: tmp
+  - name: client-tls
+    secret:
+      defaultMode: 416
+      secretName: demo-client-tls
+  - name: peer-tls
+    secret:
+      defaultMode: 416
+      secretName: demo-peer-tls

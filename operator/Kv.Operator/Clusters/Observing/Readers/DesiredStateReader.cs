@@ -154,7 +154,7 @@ public static class DesiredStateReader
     /// change that mode without locking out the clients or the operator.</summary>
     private static DesiredTls ClientTlsOf(ClusterLayout layout)
     {
-        (TlsState wanted, _) = TlsInForce.Wanted(layout.Spec);
+        (TlsState wanted, _) = TlsInForce.Wanted(layout.Cluster);
         bool hasPassword = layout.IsAuthManaged || layout.Spec.Auth?.SecretName is not null;
 
         // IsForced means that an annotation allows the change although clients still connect in the old way.
@@ -172,7 +172,7 @@ public static class DesiredStateReader
     /// certificate issuer for that port than the one in use.</summary>
     private static DesiredTls PeerTlsOf(ClusterLayout layout)
     {
-        (_, TlsState wanted) = TlsInForce.Wanted(layout.Spec);
+        (_, TlsState wanted) = TlsInForce.Wanted(layout.Cluster);
         return new DesiredTls(TlsPort.Peer, wanted.Mode)
         {
             HasNewIssuer = TlsInForce.HasNewIssuer(layout.Cluster, TlsPort.Peer),
