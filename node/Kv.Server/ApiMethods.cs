@@ -62,6 +62,7 @@ internal static class ApiMethods
         new("LogFeed.Follow", Access.Read, Load.Priority),
         new("MemberState.Describe", Access.Read, Load.Priority),
         new("MemberState.SetPreferred", Access.Write, Load.Priority),
+        new("MemberState.DrainClients", Access.Write, Load.Priority),
         new("StoreUsage.Prefixes", Access.Read, Load.Counted),
         new("StoreUsage.SetQuotas", Access.Write, Load.Priority),
         new("Health.Check", Access.Read, Load.Priority),

@@ -3,10 +3,16 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Kv.Client.Tls;
 
-/// <summary>Short names for the certificates of a CA bundle, by which two sites can compare their bundles.</summary>
+/// <summary>Short names for the certificates of a CA bundle, by which two programs can refer to a CA.</summary>
 public static class Thumbprints
 {
     private const int CountMax = 8;
+
+    public static string Of(X509Certificate2 certificate)
+    {
+        ArgumentNullException.ThrowIfNull(certificate);
+        return certificate.GetCertHashString(HashAlgorithmName.SHA256)[..16];
+    }
 
     /// <returns>Nothing for a bundle that cannot be parsed.</returns>
     public static string[] Of(string pem)
@@ -15,7 +21,7 @@ public static class Thumbprints
         try
         {
             all.ImportFromPem(pem);
-            return [.. all.Take(CountMax).Select(each => each.GetCertHashString(HashAlgorithmName.SHA256)[..16])];
+            return [.. all.Take(CountMax).Select(Of)];
         }
         catch (CryptographicException)
         {

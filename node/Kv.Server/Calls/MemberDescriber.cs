@@ -1,3 +1,4 @@
+using System.Net;
 using Etcdserverpb;
 using Kv.Grpc;
 using Kv.Primitives;
@@ -24,7 +25,7 @@ internal sealed class MemberDescriber(
     ResponseHeaders headers,
     StoreMaintenance maintenance)
 {
-    private const int ClientsMax = 16;
+    public const int ClientsMax = 16;
 
     public bool IsLearner => health.IsLearner;
 
@@ -87,11 +88,13 @@ internal sealed class MemberDescriber(
         };
     }
 
+    public static RecentClient ToMessage((IPAddress Address, TimeSpan Absence) client, bool hasTls) => new()
+    {
+        Address = client.Address.ToString(),
+        HasTls = hasTls,
+        AbsentSeconds = (long)client.Absence.TotalSeconds,
+    };
+
     private IEnumerable<RecentClient> ClientsWith(bool hasTls) =>
-        users.Recent(hasTls, ClientsMax).Select(each => new RecentClient
-        {
-            Address = each.Address.ToString(),
-            HasTls = hasTls,
-            AbsentSeconds = (long)each.Absence.TotalSeconds,
-        });
+        users.Recent(hasTls, ClientsMax).Select(each => ToMessage(each, hasTls));
 }

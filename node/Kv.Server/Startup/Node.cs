@@ -159,7 +159,10 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
             store.Leases, leaseClock, new LeaseExpiryOptions { Renewed = metrics.Leases.Renewed.Increment });
         using var services = new NodeServices(
             configuration, member, replicated, peerSide.Transport, opened.Peers, hub, expiryTracker,
-            opened.Logins, _quotas.Clients.Memory, diagnostics);
+            opened.Logins, _quotas.Clients.Memory, diagnostics)
+        {
+            ClientConnections = _tls.ClientConnections,
+        };
         var leaderLogger = new LeaderChangeLogger(replicated.View, member.MemberId, TimerLane.Shared, log);
         LeaseExpiry leaseExpiry = CreateLeaseExpiry(expiryTracker, store, services, diagnostics);
         using var telemetry = NodeTelemetry.Start(configuration.Telemetry, metrics, log);

@@ -15,6 +15,7 @@ using Kv.Server.Maintenance;
 using Kv.Server.Membership;
 using Kv.Server.Observers;
 using Kv.Server.Opening;
+using Kv.Server.Tls;
 using Kv.Server.Tokens;
 using Kv.Server.Usage;
 using Kv.Server.Versions;
@@ -150,6 +151,8 @@ internal sealed class NodeServices : IDisposable
 
     public PortUsers Clients { get; } = new(TimeProvider.System);
 
+    public required TrustedConnections? ClientConnections { get; init; }
+
     /// <summary>The components that serve peer requests.</summary>
     public PeerServices ForPeers => new(Health, _authorizer, Reconfiguration, _leases, StoreMaintenance, Reads);
 
@@ -179,7 +182,7 @@ internal sealed class NodeServices : IDisposable
             _headers,
             describer)));
         server.Add(Kvoperator.MemberState.BindService(
-            new MemberStateGrpcService(describer, Leadership.View.Rank, _authorizer)));
+            new MemberStateGrpcService(describer, Leadership.View.Rank, ClientConnections, _authorizer)));
         server.Add(Auth.BindService(new AuthGrpcService(
             Proposals, Reads, store.Auth, _authorizer, _headers, _logins)));
         server.Add(V3lockpb.Lock.BindService(new LockGrpcService(server.Local, _authorizer)));

@@ -12,6 +12,9 @@ namespace Kv.Server.Tls;
 /// <param name="PeerCalls">For outgoing connections to peers.</param>
 internal sealed record NodeTls(IServerTls? Clients, IServerTls? Peers, ClientTls? PeerCalls)
 {
+    /// <summary>The connections of clients that have shown a certificate. Null without client TLS.</summary>
+    public TrustedConnections? ClientConnections { get; private init; }
+
     /// <summary>Returns the TLS options for a peer's host. Null if peer TLS is not configured.</summary>
     public Func<string, Task<SslClientAuthenticationOptions>>? CallPeer =>
         PeerCalls is null ? null : PeerCalls.OptionsForAsync;
@@ -33,14 +36,16 @@ internal sealed record NodeTls(IServerTls? Clients, IServerTls? Peers, ClientTls
             TlsLog.StartingWithClientTls(log, Describe(client), settings.CipherSuites);
         if (peer.IsPresent)
             TlsLog.StartingWithPeerTls(log, Describe(peer), settings.CipherSuites);
+        TlsMaterial? clientMaterial = hasClients ? TlsMaterial.Load(client, time, log) : null;
         return new NodeTls(
-            hasClients
-                ? new ServerTls(client, TlsMaterial.Load(client, time, log), policy, log, TlsLog.RejectedClient)
-                : null,
+            hasClients ? new ServerTls(client, clientMaterial!, policy, log, TlsLog.RejectedClient) : null,
             peer.IsPresent
                 ? new ServerTls(peer, peerMaterial!, policy, log, TlsLog.RejectedPeer) { IsForPeers = true }
                 : null,
-            peer.IsUsed ? new ClientTls(peer, peerMaterial!, policy) : null);
+            peer.IsUsed ? new ClientTls(peer, peerMaterial!, policy) : null)
+        {
+            ClientConnections = clientMaterial?.Connections,
+        };
 
         TlsFiles Complete(
             TlsFiles files, string folder, IEnumerable<NodeUrl> hosts, NodeConfiguration from)

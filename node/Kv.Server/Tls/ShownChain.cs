@@ -20,6 +20,9 @@ internal sealed class ShownChain
         _use = use;
     }
 
+    /// <summary>The thumbprint of the trusted CA to which the chain led. Empty for this member's own chain.</summary>
+    public string Authority { get; private init; } = "";
+
     /// <param name="path">The certificates that led to a trusted CA.</param>
     public static ShownChain OfRemote(
         PresentedChain presented, IReadOnlyList<ParsedCertificate> path, CertificateUse use)
@@ -36,7 +39,10 @@ internal sealed class ShownChain
         }
 
         kept.AddRange(presented.Installed.Where(each => used.Contains(each.Hash)));
-        return new ShownChain(kept.Select(each => each.Certificate), use);
+        return new ShownChain(kept.Select(each => each.Certificate), use)
+        {
+            Authority = Thumbprints.Of(path[^1].Certificate),
+        };
     }
 
     /// <summary>The certificates that this member shows.</summary>

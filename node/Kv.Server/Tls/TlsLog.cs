@@ -61,6 +61,9 @@ internal static partial class TlsLog
             RejectedPeer(log, remote, name, shown.Addresses, shown.Names, error);
     }
 
+    [LoggerMessage(LogLevel.Information, "asking a client to reconnect, because its CA is being replaced")]
+    public static partial void DrainingClient(ILogger log, EndPoint? remoteAddr);
+
     [LoggerMessage(LogLevel.Warning, "rejected connection on client endpoint")]
     private static partial void RejectedClient(ILogger log, EndPoint? remoteAddr, string serverName, string error);
 

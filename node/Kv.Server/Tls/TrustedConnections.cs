@@ -8,10 +8,14 @@ using Microsoft.Extensions.Logging;
 namespace Kv.Server.Tls;
 
 /// <summary>Closes connections whose certificate has lost its CA or was revoked, with one <see cref="CloseStep"/> a
-/// second. Expiry closes nothing. While there are no connections, no timer runs.</summary>
+/// second. Expiry closes nothing. On request, it also makes the clients of a CA reconnect. While there are no
+/// connections, no timer runs.</summary>
 internal sealed class TrustedConnections
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
+
+    // How long the calls on a drained connection may go on. This exceeds a write's timeout, so only streams are cut.
+    private static readonly TimeSpan DrainGrace = TimeSpan.FromSeconds(10);
 
     private readonly Func<Task<TlsSnapshot>> _readSettled;
     private readonly TimeProvider _time;
@@ -34,7 +38,11 @@ internal sealed class TrustedConnections
         _time = time;
         _log = log;
         _guard = new QuorumGuard(Verify, log);
+        Users = new AuthorityUsers(time);
     }
+
+    /// <summary>The present and recent clients. Peers are not recorded.</summary>
+    public AuthorityUsers Users { get; }
 
     /// <summary>Watches a connection until its stream is disposed.</summary>
     /// <param name="accepted">The files that accepted the certificate.</param>
@@ -42,6 +50,8 @@ internal sealed class TrustedConnections
     {
         var connection = new Connection(stream, shown, kind)
         {
+            OpenedAt = _time.GetTimestamp(),
+            OnRemoved = kind == ConnectionKind.FromClient ? Users.Enter(shown.Authority, stream.Remote) : null,
             Files = accepted.Trust,
             OwnServing = accepted.Serving,
             OwnCalling = accepted.Calling,
@@ -52,6 +62,18 @@ internal sealed class TrustedConnections
         {
             _open.Add(connection);
             _timer ??= StartTimer();
+        }
+    }
+
+    /// <summary>Makes the clients of these CAs reconnect, because many clients read a renewed certificate only for a
+    /// new connection. A watch would keep its connection open for ever, so the member hangs up after a while.</summary>
+    /// <param name="olderThan">Younger connections stay open.</param>
+    public void Drain(IReadOnlySet<string> authorities, TimeSpan olderThan)
+    {
+        lock (_lock)
+        {
+            foreach (Connection connection in _open.Where(each => authorities.Contains(each.Chain.Authority)))
+                connection.MustDrain |= _time.GetElapsedTime(connection.OpenedAt) >= olderThan;
         }
     }
 
@@ -74,7 +96,10 @@ internal sealed class TrustedConnections
     {
         lock (_lock)
         {
-            if (!_open.Remove(connection) || _open.Count > 0)
+            if (!_open.Remove(connection))
+                return;
+            connection.OnRemoved?.Invoke();
+            if (_open.Count > 0)
                 return;
             _timer?.Dispose();
             _timer = null;
@@ -121,9 +146,27 @@ internal sealed class TrustedConnections
             connection.NextStep = step == CloseStep.Drain ? CloseStep.HangUp : CloseStep.Abort;
             connection.Stream.OnClosing?.Invoke(step);
         }
+        else if (connection.MustDrain)
+        {
+            ContinueDrain(connection);
+        }
         else
         {
             DrainIfReissued(connection, settled);
+        }
+    }
+
+    private void ContinueDrain(Connection connection)
+    {
+        if (connection.DrainedAt is not { } drainedAt)
+        {
+            TlsLog.DrainingClient(_log, connection.Stream.Remote);
+            connection.DrainedAt = _time.GetTimestamp();
+            connection.Stream.OnClosing?.Invoke(CloseStep.Drain);
+        }
+        else if (_time.GetElapsedTime(drainedAt) >= DrainGrace)
+        {
+            connection.NextStep = CloseStep.HangUp;
         }
     }
 
@@ -181,6 +224,15 @@ internal sealed class TrustedConnections
 
         public ConnectionKind Kind => kind;
 
+        public long OpenedAt { get; init; }
+
+        public Action? OnRemoved { get; init; }
+
+        /// <summary>Set under the lock. A check that misses the change is followed by one that sees it.</summary>
+        public bool MustDrain { get; set; }
+
+        public long? DrainedAt { get; set; }
+
         public TrustFiles Files { get; set; }
 
         /// <summary>This member's certificates, as of the last time that their files had settled.</summary>
@@ -191,7 +243,7 @@ internal sealed class TrustedConnections
         /// <summary>The certificate that this member showed; null unless a peer opened the connection.</summary>
         public TlsIdentity? Served { get; set; }
 
-        /// <summary>Null while the certificate is trusted.</summary>
+        /// <summary>Null unless the connection is being closed by force.</summary>
         public CloseStep? NextStep { get; set; }
     }
 }

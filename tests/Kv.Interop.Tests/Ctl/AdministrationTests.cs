@@ -46,10 +46,13 @@ public sealed class AdministrationTests
         await member.SetPreferredAsync(new() { IsPreferred = true }, root);
         RpcException refused = await Assert.ThrowsAsync<RpcException>(async () =>
             await member.SetPreferredAsync(new() { IsPreferred = false }, app));
+        RpcException notDrained = await Assert.ThrowsAsync<RpcException>(async () =>
+            await member.DrainClientsAsync(new(), app));
         MemberDescription ofRoot = await member.DescribeAsync(new(), root);
         MemberDescription ofUser = await member.DescribeAsync(new(), app);
 
         Assert.Equal(StatusCode.PermissionDenied, refused.StatusCode);
+        Assert.Equal(StatusCode.PermissionDenied, notDrained.StatusCode);
         Assert.NotNull(ofRoot.Clients);
         Assert.Null(ofUser.Clients);
         Assert.Equal((true, 1L, "none"), (ofUser.IsPreferred, ofUser.Writes, ofUser.Seal));

@@ -46,6 +46,7 @@ public sealed class EveryMethodTests
         "Maintenance/Snapshot", "Maintenance/Downgrade 'action': 'VALIDATE', 'version': '3.4'",
         "Cluster/MemberList", "Health/Check", "Health/List", "Health/Watch",
         "StoreUsage/Prefixes", "StoreUsage/SetQuotas", "MemberState/Describe", "MemberState/SetPreferred",
+        "MemberState/DrainClients",
         "Auth/RoleAdd 'name': 'r'", "Auth/RoleGet 'role': 'r'", "Auth/RoleList",
         "Auth/RoleGrantPermission 'name': 'r', 'perm': { 'key': 'YQ==' }",
         "Auth/RoleRevokePermission 'role': 'r', 'key': 'YQ=='",

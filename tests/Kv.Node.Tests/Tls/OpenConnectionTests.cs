@@ -1,3 +1,4 @@
+using System.Net;
 using Grpc.Core;
 using Kv.Client;
 using Kv.Client.Tls;
@@ -6,6 +7,7 @@ using Kv.Node.Tests.Grpc.Proto;
 using Kv.Peers.Outbound;
 using Kv.Server.Tls;
 using Kv.Testing;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Kv.Node.Tests.Tls;
 
@@ -57,6 +59,54 @@ public sealed class OpenConnectionTests
         await Assert.ThrowsAsync<RpcException>(lost.ReadAsync);
         await kept.EchoAsync();
         Assert.Equal(1, CountClosed(server));
+    }
+
+    [Fact]
+    public async Task A_drain_ends_only_the_older_connections_of_its_CA_and_their_client_may_return()
+    {
+        await using SecuredServer server = await StartAsync();
+        TrustedConnections connections = server.Tls.ClientConnections!;
+        HashSet<string> old = [Thumbprints.Of(_old.Certificate)];
+        TestCertificate alice = new TestAuthority("issuer", _old).Issue("alice");
+        using Talker other = await Talker.OpenAsync(server, server.Authority.Issue("other"));
+        Assert.Empty(connections.Users.Recent(old, 5));
+        using Talker drained = await Talker.OpenAsync(server, alice);
+        Pass(server, seconds: 5);
+        using Talker young = await Talker.OpenAsync(server, alice);
+
+        connections.Drain(old, olderThan: TimeSpan.FromSeconds(5));
+        Pass(server, seconds: 10);
+        await drained.EchoAsync();
+        Pass(server, seconds: 2);
+
+        await Assert.ThrowsAsync<RpcException>(drained.ReadAsync);
+        await young.EchoAsync();
+        await other.EchoAsync();
+        Assert.Equal("again", await server.EchoAsync("again", alice));
+        Assert.Equal([(IPAddress.Loopback, TimeSpan.Zero)], connections.Users.Recent(old, 5));
+    }
+
+    [Fact]
+    public async Task A_client_of_a_CA_is_remembered_after_its_connection_whatever_the_other_CAs_have()
+    {
+        var time = new ManualTime();
+        var files = new TlsSnapshot(null, null, TrustAnchors.FromPem(_old.Pem), null);
+        var connections = new TrustedConnections(() => Task.FromResult(files), time, NullLogger.Instance);
+        var alice = new PresentedChain([_old.Issue("alice").Certificate], []);
+        ShownChain shown = new CertificateRules(new()).Accept(alice, CertificateUse.Calling, files);
+        var stream = new RevocableTlsStream(new MemoryStream(), new IPEndPoint(7, 1), leaveOpen: false);
+        connections.Add(stream, shown, ConnectionKind.FromClient, files);
+
+        await stream.DisposeAsync();
+        await stream.DisposeAsync();
+        time.Advance(TimeSpan.FromSeconds(9));
+        for (int number = 0; number < 2 * PortUsers.AddressesMax; number++)
+            connections.Users.Enter("another CA", new IPEndPoint(number, 1))();
+
+        Assert.Equal(
+            [(new IPAddress(7), TimeSpan.FromSeconds(9))],
+            connections.Users.Recent(new HashSet<string> { Thumbprints.Of(_old.Certificate) }, 5));
+        Assert.Equal(TimeSpan.FromSeconds(9), connections.Users.Recorded);
     }
 
     [Fact]
