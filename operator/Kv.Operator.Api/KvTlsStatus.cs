@@ -17,7 +17,7 @@ public sealed class KvTlsStatus : ApiModel
     public TlsSpec? Settings { get; set; }
 
     [ItemsMaximum(16)]
-    [Description("Addresses of the clients that the last step of a change waits for.")]
+    [Description("Addresses of the clients that the last step of a change or of a CA rotation waits for.")]
     public IList<string>? Clients { get; set; }
 }
 

@@ -66,8 +66,9 @@ public static class Names
     /// annotation when it is done.</summary>
     public const string MoveLeader = "kvoperator.io/move-leader";
 
-    /// <summary>On a cluster, this annotation lets a change of TLS go on although some clients would then be refused.
-    /// Its value names those clients, and is <c>plain</c> or <c>tls</c>.</summary>
+    /// <summary>On a cluster, this annotation lets a change of TLS or a CA rotation go on although some clients would
+    /// then be refused. Its value names those clients: <c>plain</c>, <c>tls</c>, or the value that
+    /// status.authorityRotation gives.</summary>
     public const string RefuseClients = "kvoperator.io/refuse-clients";
 
     /// <summary>If a cluster has this annotation with the value <c>true</c>, it hibernates without taking a snapshot

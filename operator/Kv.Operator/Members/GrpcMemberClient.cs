@@ -128,6 +128,30 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         ];
     }
 
+    public async Task<AuthorityClients?> DrainClientsAsync(
+        MemberEndpoint member,
+        IReadOnlyList<string> authorities,
+        TimeSpan olderThan,
+        CancellationToken cancellationToken)
+    {
+        var request = new DrainClientsRequest
+        {
+            Authorities = { authorities },
+            OlderThanSeconds = (uint)Math.Ceiling(olderThan.TotalSeconds),
+        };
+        try
+        {
+            return MemberDescriptions.ToClients(await ChangeAsync(member, "list its clients", (invoker, options) =>
+                new MemberState.MemberStateClient(invoker).DrainClientsAsync(request, options), QueryTimeout,
+                cancellationToken));
+        }
+        catch (MemberCallException exception) when (
+            exception.InnerException is RpcException { StatusCode: StatusCode.Unimplemented })
+        {
+            return null;
+        }
+    }
+
     public Task AddLearnerAsync(MemberEndpoint member, string peerUrl, CancellationToken cancellationToken) =>
         ChangeAsync(member, $"add the learner {peerUrl}", (invoker, options) =>
             new Cluster.ClusterClient(invoker).MemberAddAsync(
@@ -450,7 +474,10 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         catch (RpcException exception) when (!cancellationToken.IsCancellationRequested)
         {
             throw new MemberCallException(
-                $"{member.Member} could not {what}: {exception.Status.Detail} ({exception.StatusCode})", exception);
+                $"{member.Member} could not {what}: {exception.Status.Detail} ({exception.StatusCode})", exception)
+            {
+                IsDenied = IsAccessDenied(exception),
+            };
         }
     }
 

@@ -51,6 +51,16 @@ public interface IMemberClient
     /// two sites takes writes during a switchover. It is safe to repeat either call.</summary>
     /// <param name="isSealed">True to set the seal, and false to lift it.</param>
     Task SealAsync(MemberEndpoint member, string id, bool isSealed, CancellationToken cancellationToken);
+
+    /// <summary>Lists the member's clients whose certificates come from certain CAs, and makes them reconnect. Returns
+    /// null if the member's release lacks this call.</summary>
+    /// <param name="authorities">The thumbprints of the CAs.</param>
+    /// <param name="olderThan">Younger connections stay open. If this is zero, all stay open.</param>
+    Task<AuthorityClients?> DrainClientsAsync(
+        MemberEndpoint member,
+        IReadOnlyList<string> authorities,
+        TimeSpan olderThan,
+        CancellationToken cancellationToken);
 }
 
 /// <summary>A call to a member was rejected or timed out.</summary>
@@ -60,7 +70,7 @@ public sealed class MemberCallException(string message, Exception? cause = null)
     /// operator's.</summary>
     public bool IsUntrusted { get; init; }
 
-    /// <summary>Whether an endpoint that the operator does not manage rejected the operator's login, or requires a
-    /// login that the operator did not send.</summary>
+    /// <summary>Whether the other side rejected the operator's login, or requires a login or a role that the operator
+    /// lacks.</summary>
     public bool IsDenied { get; init; }
 }

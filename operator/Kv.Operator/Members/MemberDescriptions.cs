@@ -43,6 +43,10 @@ internal static class MemberDescriptions
         return new MemberReport(answer, members, state.HasAlarms);
     }
 
+    public static AuthorityClients ToClients(DrainClientsResponse response) => new(
+        [.. response.Clients.Select(UserOf).OfType<PortUser>()],
+        TimeSpan.FromSeconds(Math.Clamp(response.RecordedSeconds, 0, int.MaxValue)));
+
     /// <summary>Adds what the member reports about the integrity of its data: when the data was last checked and
     /// repaired, which file is damaged, and the hashes from the last comparison between the members. An implausibly
     /// long list of hashes is dropped.</summary>

@@ -19,6 +19,10 @@ public sealed record MemberReport(ObservedMemberStatus Answer, IReadOnlyList<Mem
     public bool? IsAuthEnabled { get; init; }
 }
 
+/// <summary>The present and recent clients of one member whose certificates come from certain CAs.</summary>
+/// <param name="Recorded">How long the member's present process has recorded its clients.</param>
+public sealed record AuthorityClients(IReadOnlyList<PortUser> Users, TimeSpan Recorded);
+
 /// <summary>An entry of the MemberList response.</summary>
 public sealed record MemberListItem(ulong Id, string Name, string PeerUrl, bool IsLearner)
 {

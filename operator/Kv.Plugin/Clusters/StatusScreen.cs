@@ -54,6 +54,7 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         // During an outage, the list of missing production settings would only push the advice off the screen.
         if (!IsDown || cluster.IsStandby)
             WriteProductionGaps();
+        WriteRotation();
         WriteProblems(problems.Where(each => !each.IsSerious));
         return isWell;
     }
@@ -219,6 +220,31 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         screen.Fact(
             "Data check",
             $"passed {Screen.Age(now - oldest)} ago{(pending.Length > 0 ? $"; not yet on {pending}" : "")}");
+    }
+
+    /// <summary>Shows a running CA rotation, the clients that it waits for, and the command that ends the wait.
+    /// </summary>
+    private void WriteRotation()
+    {
+        if (cluster.Status.Text(StatusField.AuthorityRotation) is not { Length: > 0 } step)
+            return;
+
+        // The message of a step that waits for clients ends with the annotation that ends the wait.
+        string[] parts = step.Split($" with {Names.RefuseClients}=");
+        screen.Line();
+        screen.Line(parts is [var wait, _] ? $"{wait}:" : step, Tone.Warning);
+        if (parts is [_, var value])
+        {
+            screen.Command(
+                $"kubectl annotate kvcluster {cluster.Arguments} {Kubectl.ManagerFlag} --overwrite " +
+                $"{Names.RefuseClients}={value}");
+        }
+
+        JsonNode[] clients = cluster.Status.Items(StatusField.TlsClients);
+        if (clients.Length > 0)
+            screen.Line("It waits for these clients:");
+        foreach (JsonNode client in clients)
+            screen.Line($"- {client.Text()}", indent: 2);
     }
 
     private void WriteSource()

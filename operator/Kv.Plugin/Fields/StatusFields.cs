@@ -17,6 +17,7 @@ internal static class StatusField
     public static readonly string AuthEnabled = PathOf(nameof(KvClusterStatus.Auth.Enabled));
     public static readonly string AuthManaged = PathOf(nameof(KvClusterStatus.Auth.Managed));
     public static readonly string AuthMessage = PathOf(nameof(KvClusterStatus.Auth.Message));
+    public static readonly string AuthorityRotation = PathOf(nameof(KvClusterStatus.AuthorityRotation));
     public static readonly string ClusterId = PathOf(nameof(KvClusterStatus.ClusterId));
     public static readonly string Conditions = PathOf(nameof(KvClusterStatus.Conditions));
     public static readonly string CopiedAt = PathOf(nameof(KvClusterStatus.CopiedAt));
@@ -54,6 +55,7 @@ internal static class StatusField
     public static readonly string Security = PathOf(nameof(KvClusterStatus.Security));
     public static readonly string Tls = PathOf(nameof(KvClusterStatus.Tls));
     public static readonly string TlsClientMode = PathOf(nameof(KvClusterStatus.Tls.Client.Mode));
+    public static readonly string TlsClients = PathOf(nameof(KvClusterStatus.Tls.Clients));
     public static readonly string TlsPeerMode = PathOf(nameof(KvClusterStatus.Tls.Peer.Mode));
     public static readonly string TlsSettingsClient = PathOf(nameof(KvClusterStatus.Tls.Settings.Client));
     public static readonly string Version = PathOf(nameof(KvClusterStatus.Version));

@@ -36,6 +36,7 @@ public sealed class AuthorityLossTests : IDisposable
         _world.Api.Remove<V1Secret>("demo-ca");
         _world.RestartOperator();
         await _world.StepUntilAsync(() => Reason == "OldAuthorityTrusted");
+        RotationTests.EndWait(_world);
         DateTimeOffset noticed = _world.Clock.GetUtcNow();
         await _world.StepUntilAsync(() =>
         {

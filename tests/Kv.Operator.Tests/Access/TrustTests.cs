@@ -137,7 +137,7 @@ public sealed class TrustTests : IDisposable
     [Fact]
     public async Task CA_rotation_never_breaks_trust_between_members()
     {
-        ClusterLayout layout = Layout(new TlsSpec { Client = new ClientTlsSpec() });
+        ClusterLayout layout = Layout(new TlsSpec { Client = new() { RequireClientCertificate = false } });
         TlsCredentials? before = await PrepareAsync(layout);
         TlsCredentials first = before!;
         layout.Cluster.SetAnnotation(Names.RotateAuthority, "2026-01");

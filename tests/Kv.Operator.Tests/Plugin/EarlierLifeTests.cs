@@ -76,7 +76,7 @@ public sealed class EarlierLifeTests
         Assert.DoesNotContain("planted", $"{notes}{chosen}", Ordinal);
     }
 
-    private static string StatusOf(string fields, bool hasForeignBackups, JsonNode? snapshots)
+    internal static string StatusOf(string fields, bool hasForeignBackups, JsonNode? snapshots)
     {
         var cluster = new ClusterView(JsonNode.Parse($$"""
             { "metadata": { "name": "demo", "namespace": "prod", "creationTimestamp": "2026-01-31T14:00:00Z" },

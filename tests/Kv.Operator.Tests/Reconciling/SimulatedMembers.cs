@@ -71,6 +71,15 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
 
     public List<PortUser> Clients { get; } = [];
 
+    /// <summary>The clients whose certificates come from a CA that is being replaced.</summary>
+    public List<PortUser> OldCertificateUsers { get; } = [];
+
+    /// <summary>How long the members have recorded those clients; null for a release that records none.</summary>
+    public TimeSpan? ClientsRecorded { get; set; } = TimeSpan.FromDays(1);
+
+    /// <summary>The age from which the operator has last asked to close those clients' connections.</summary>
+    public TimeSpan DrainAge { get; private set; }
+
     public string EtcdVersion { get; set; } = "3.5.30";
 
     /// <summary>The peer URL scheme of the external etcd.</summary>
@@ -286,6 +295,19 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
     public Task<IReadOnlyList<ObservedAlarm>> ListAlarmsAsync(
         MemberEndpoint member, CancellationToken cancellationToken) =>
         Task.FromResult<IReadOnlyList<ObservedAlarm>>([.. Alarms]);
+
+    public Task<AuthorityClients?> DrainClientsAsync(
+        MemberEndpoint member,
+        IReadOnlyList<string> authorities,
+        TimeSpan olderThan,
+        CancellationToken cancellationToken)
+    {
+        if (HidesClients)
+            throw new MemberCallException("etcdserver: permission denied") { IsDenied = true };
+        DrainAge = olderThan;
+        return Task.FromResult(
+            ClientsRecorded is { } time ? new AuthorityClients([.. OldCertificateUsers], time) : null);
+    }
 
     public Task AddLearnerAsync(MemberEndpoint member, string peerUrl, CancellationToken cancellationToken) =>
         Change("add", () =>

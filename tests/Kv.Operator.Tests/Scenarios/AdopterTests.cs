@@ -58,8 +58,12 @@ public sealed class AdopterTests(ScenarioFixture site) : IClassFixture<ScenarioF
 
         await cluster.AnnotateAsync(Names.RotateAuthority, "1");
         await cluster.UntilAsync("rotate", current => current.Status.AuthorityRotation is not null);
-        await cluster.UntilAsync(
-            "end the rotation", current => current.Status.AuthorityRotation is null, 2 * ScenarioCluster.WaitTimeout);
+        await site.UntilAsync("the rotation to end", async () =>
+        {
+            // The rotation waits for the test's own connections, too.
+            cluster.Trust = await EtcdTrust.ReadAsync(site, "hosted-user-tls");
+            return (await cluster.GetAsync()).Status.AuthorityRotation is null;
+        });
 
         UserClient after = await ConnectAsync();
         Assert.NotEqual(before.Text("tls.crt"), after.Text("tls.crt"));

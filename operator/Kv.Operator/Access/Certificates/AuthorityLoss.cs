@@ -1,6 +1,4 @@
 using System.Globalization;
-using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using k8s.Models;
 using Kv.Operator.Clusters.Model;
 
@@ -13,8 +11,7 @@ public static class AuthorityLoss
 {
     private const string NoticedAt = "kvoperator.io/authority-lost-at";
 
-    /// <summary>How long the status reports a lost CA. The report must outlast the rotation to the new CA, because
-    /// clients with old copies of their Secrets start to fail only when that rotation ends.</summary>
+    /// <summary>How long the status reports a lost CA, unless the rotation to the new CA takes longer.</summary>
     private static readonly TimeSpan ReportedFor = TimeSpan.FromDays(1);
 
     /// <summary>Begins the rotation from a lost CA to a new one.</summary>
@@ -24,7 +21,7 @@ public static class AuthorityLoss
     /// state has only the new CA.</returns>
     internal static AuthorityState Replace(IEnumerable<string> bundles, IssuedCertificate made, DateTimeOffset now)
     {
-        string trusted = string.Join('\n', bundles.SelectMany(CertificatesIn).Distinct(StringComparer.Ordinal));
+        string trusted = string.Join('\n', bundles.SelectMany(PemBundle.Split).Distinct(StringComparer.Ordinal));
         return trusted.Length == 0
             ? new AuthorityState(made) { StepAt = now }
             : new AuthorityState(new IssuedCertificate(trusted, Key: "")) { Next = made, StepAt = now };
@@ -36,40 +33,21 @@ public static class AuthorityLoss
     /// <summary>Tells the cluster's owner that the CA's Secret was deleted and that the operator has created a new CA,
     /// so that the owner updates any copies of the client Secrets.</summary>
     /// <returns>The report of a lost CA for the status; null unless the Secret records such a loss within the last
-    /// day.</returns>
+    /// day, or the lost CA is still trusted.</returns>
     internal static Assessment? Of(V1Secret authority, AuthorityState state, DateTimeOffset now)
     {
         string? text = authority.GetAnnotation(NoticedAt);
         bool isRecorded = DateTimeOffset.TryParse(
             text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset at);
-        if (!isRecorded || now - at > ReportedFor)
+        bool isStillTrusted = state is { Current.CanSign: false } or { Previous.CanSign: false };
+        if (!isRecorded || (now - at > ReportedFor && !isStillTrusted))
             return null;
 
         string loss = $"The Secret {authority.Name()} was missing at {text}, so the operator created a new CA.";
         const string Advice = "Update every copy of the cluster's client Secrets.";
-        return state is { Current.CanSign: false } or { Previous.CanSign: false }
+        return isStillTrusted
             ? Assessment.True("OldAuthorityTrusted", $"{loss} The old CA is trusted until the rotation ends. {Advice}")
             : Assessment.True(
                 "OldAuthorityDropped", $"{loss} Certificates from an earlier CA no longer work. {Advice}");
-    }
-
-    /// <summary>Splits a PEM bundle into its certificates, each in PEM. Returns none if the bundle is
-    /// malformed.</summary>
-    private static IEnumerable<string> CertificatesIn(string bundle)
-    {
-        var certificates = new X509Certificate2Collection();
-        try
-        {
-            certificates.ImportFromPem(bundle);
-        }
-        catch (CryptographicException)
-        {
-            return [];
-        }
-
-        string[] texts = [.. certificates.Select(each => each.ExportCertificatePem())];
-        foreach (X509Certificate2 each in certificates)
-            each.Dispose();
-        return texts;
     }
 }

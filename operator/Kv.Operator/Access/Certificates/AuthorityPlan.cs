@@ -23,6 +23,7 @@ public static class AuthorityPlan
     /// before the next step starts only then, because the processes that use a Secret which was written late would
     /// otherwise be unable to connect to the rest.</param>
     /// <param name="isAsked">Whether a user requested an early rotation.</param>
+    /// <param name="awaitsClients">Whether the next step would cut clients off; see <see cref="RotationWait"/>.</param>
     /// <param name="settling">The delay between the steps of a rotation, in which processes reload their
     /// certificates.</param>
     /// <param name="make">Creates the new CA when a rotation begins.</param>
@@ -30,6 +31,7 @@ public static class AuthorityPlan
         AuthorityState state,
         bool isKnown,
         bool isAsked,
+        bool awaitsClients,
         DateTimeOffset now,
         TimeSpan settling,
         Func<IssuedCertificate> make)
@@ -38,11 +40,11 @@ public static class AuthorityPlan
         // lacks the present CAs.
         if (!state.IsSteady && !isKnown)
             return state with { StepAt = now };
-        bool isSettled = now - state.StepAt >= settling;
+        bool mayGoOn = now - state.StepAt >= settling && !awaitsClients;
         if (state.Previous is not null)
-            return isSettled ? new AuthorityState(state.Current) { StepAt = now } : state;
-        if (state.Next is { } next)
-            return isSettled ? new AuthorityState(next) { Previous = state.Current, StepAt = now } : state;
+            return mayGoOn ? state with { Previous = null, StepAt = now } : state;
+        if (state.Next is not null)
+            return mayGoOn ? state.Switch(now) : state;
         return isAsked || IsDue(state.Current, now) ? state with { Next = make(), StepAt = now } : state;
     }
 }

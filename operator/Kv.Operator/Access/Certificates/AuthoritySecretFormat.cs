@@ -15,6 +15,7 @@ internal static class AuthoritySecretFormat
     private const string CertificateKey = TlsSecrets.CertificateKey;
     private const string PrivateKey = TlsSecrets.PrivateKey;
     private const string StepKey = "step-at";
+    private const string CrossSignedKey = "cross-signed.crt";
 
     /// <summary>Reads a cluster's CA from the Secret that stores it, together with the next or previous CA if a
     /// rotation is in progress. Throws if the Secret has no current CA certificate.</summary>
@@ -32,6 +33,7 @@ internal static class AuthoritySecretFormat
         {
             Next = Part("next-"),
             Previous = Part("previous-"),
+            CrossSigned = secret.Text(CrossSignedKey),
             StepAt = step,
         };
     }
@@ -47,6 +49,8 @@ internal static class AuthoritySecretFormat
         {
             [StepKey] = state.StepAt.ToString("O", CultureInfo.InvariantCulture),
         };
+        if (state.CrossSigned.Length > 0)
+            texts[CrossSignedKey] = state.CrossSigned;
         foreach ((string prefix, IssuedCertificate? part) in
             new[] { ("", state.Current), ("next-", state.Next), ("previous-", state.Previous) })
         {

@@ -11,9 +11,15 @@ namespace Kv.Operator.Access.Certificates;
 ///   introduced    A        A B      the new CA is trusted but signs nothing yet
 ///   switched      B        A B      the new CA reissues all certificates
 ///   steady        B          B      the old CA is dropped
-/// </code></summary>
+/// </code>
+/// From the switch on, the members also send B cross-signed by A, for clients that still trust only A.
+/// <see cref="RotationWait"/> has the reasons for which a step lasts longer.</summary>
 public sealed record AuthorityState(IssuedCertificate Current)
 {
+    /// <summary>The number of rotations that a client survives without reading its CA file again. Every handshake
+    /// carries one certificate for each, and Java refuses a path with more than five intermediate CAs.</summary>
+    public const int CrossSignedMax = 4;
+
     /// <summary>The new CA in the first step of a rotation, in which it is trusted but issues nothing yet; otherwise
     /// null.</summary>
     public IssuedCertificate? Next { get; init; }
@@ -21,6 +27,10 @@ public sealed record AuthorityState(IssuedCertificate Current)
     /// <summary>The old CA in the second step of a rotation, in which it is still trusted but no longer issues
     /// certificates; otherwise null.</summary>
     public IssuedCertificate? Previous { get; init; }
+
+    /// <summary>The current CA signed by its predecessor, that CA signed by its own predecessor, and so on, in PEM.
+    /// </summary>
+    public string CrossSigned { get; init; } = "";
 
     /// <summary>The time from which the delay before the next step of a CA rotation is counted.</summary>
     public DateTimeOffset StepAt { get; init; }
@@ -31,6 +41,32 @@ public sealed record AuthorityState(IssuedCertificate Current)
     /// <summary>The CA that signs a certificate which must be issued now. This is the current CA, unless its key was
     /// lost and it has a successor.</summary>
     public IssuedCertificate Signer => Current.CanSign ? Current : Next ?? Current;
+
+    /// <summary>Returns the state in which the next CA signs, and the current CA has become the previous one.</summary>
+    public AuthorityState Switch(DateTimeOffset now)
+    {
+        IssuedCertificate next = Next ?? throw new InvalidOperationException("There is no next CA.");
+
+        // Without a link to the current CA, the links to earlier CAs lead nowhere.
+        IEnumerable<string> links = Current.CanCrossSign ? [Current.CrossSign(next), .. LinksAt(now)] : [];
+        return new AuthorityState(next)
+        {
+            Previous = Current,
+            CrossSigned = string.Join('\n', links.Take(CrossSignedMax)),
+            StepAt = now,
+        };
+    }
+
+    /// <summary>Returns the certificate file that the members present to clients: their certificate, followed by the
+    /// cross-signed CAs that have not expired.</summary>
+    /// <param name="file">The members' certificate, which may be followed by outdated CAs.</param>
+    public string WithCrossSigned(string file, DateTimeOffset now)
+    {
+        // The cross-signed CAs were lost together with the CA's key, so the file has the only copy.
+        if (!Current.CanSign)
+            return file;
+        return string.Join('\n', PemBundle.Split(file).Take(1).Concat(LinksAt(now)));
+    }
 
     /// <summary>Describes the current step of a CA rotation for the status. The text is empty if no rotation is in
     /// progress.</summary>
@@ -65,4 +101,7 @@ public sealed record AuthorityState(IssuedCertificate Current)
     /// <summary>All trusted CA certificates, in PEM.</summary>
     public string Bundle() => string.Join('\n', new[] { Current, Next, Previous }
         .OfType<IssuedCertificate>().Select(each => each.Certificate.Trim())) + "\n";
+
+    private IEnumerable<string> LinksAt(DateTimeOffset now) =>
+        PemBundle.Split(CrossSigned).TakeWhile(link => now < new IssuedCertificate(link, Key: "").NotAfter);
 }

@@ -40,26 +40,31 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     // most half the delay between steps.
     private TimeSpan Recheck => Settling / 2 < RecheckAfter ? Settling / 2 : RecheckAfter;
 
+    /// <summary>Prepares the certificates without any knowledge of the members' clients.</summary>
+    public Task<ClusterCertificates> PrepareAsync(
+        ClusterLayout layout, bool mayChange, CancellationToken cancellationToken) =>
+        PrepareAsync(layout, mayChange, endedWait: null, cancellationToken);
+
     /// <summary>Issues or renews a cluster's certificates as needed, and returns the operator's TLS credentials and the
     /// facts for the status. The result is cached for a while, so that most reconcile passes read no Secrets.</summary>
     /// <param name="mayChange">If false, the certificates are only read, and nothing is issued or renewed.</param>
     public async Task<ClusterCertificates> PrepareAsync(
-        ClusterLayout layout, bool mayChange, CancellationToken cancellationToken)
+        ClusterLayout layout, bool mayChange, string? endedWait, CancellationToken cancellationToken)
     {
         TlsSpec? tls = layout.Tls;
         if (tls is null)
             return ClusterCertificates.None;
 
-        // A cached result counts only for the same generation, rotation annotation and TLS state, because a change of
+        // A cached result counts only for the same generation, rotation annotations and TLS state, because a change of
         // any of these may require new certificates.
-        string cacheKey =
-            $"{layout.Cluster.Generation()} {layout.Cluster.GetAnnotation(Names.RotateAuthority)} {layout.TlsState}";
+        string cacheKey = $"{layout.Cluster.Generation()} {layout.Cluster.GetAnnotation(Names.RotateAuthority)} " +
+            $"{layout.Cluster.GetAnnotation(Names.RefuseClients)} {layout.TlsState}";
         CachedCheck? cached = _cache.GetValueOrDefault(layout.Uid);
         if (cached is not null && cached.Request == cacheKey && IsRecent(cached, layout))
             return cached.Certificates;
 
         (ClusterCertificates certificates, bool isSteady, string bundle) =
-            await KeepAsync(layout, tls, mayChange, cancellationToken);
+            await KeepAsync(layout, tls, mayChange, endedWait, cancellationToken);
         foreach ((string uid, CachedCheck old) in _cache)
         {
             // A cache entry must outlast the next check of its cluster. If all Secrets have been deleted by then, the
@@ -92,11 +97,12 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     /// <returns>The state of the certificates; whether the CA and the Service's addresses are expected to stay
     /// unchanged; and the CA bundle in PEM, which is empty unless the operator has its own CA.</returns>
     private async Task<(ClusterCertificates Kept, bool IsSteady, string Bundle)> KeepAsync(
-        ClusterLayout layout, TlsSpec tls, bool mayChange, CancellationToken cancellationToken)
+        ClusterLayout layout, TlsSpec tls, bool mayChange, string? endedWait, CancellationToken cancellationToken)
     {
         bool usesOwnAuthority = tls.Client is { Issuer: CertificateIssuer.Operator } ||
             tls.Peer is { Issuer: CertificateIssuer.Operator };
-        V1Secret? stored = usesOwnAuthority ? await AuthorityAsync(layout, mayChange, cancellationToken) : null;
+        V1Secret? stored =
+            usesOwnAuthority ? await AuthorityAsync(layout, mayChange, endedWait, cancellationToken) : null;
         AuthorityState? authority = stored is null ? null : AuthoritySecretFormat.Read(stored);
         if (mayChange)
             await AskCertManagerAsync(layout, tls, cancellationToken);
@@ -127,10 +133,12 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         }
 
         TlsCredentials? trust = CredentialsOfOperator(operatorUser, member, bridges.GetValueOrDefault(TlsPort.Client));
+        RotationWait? wait = authority is null ? null : RotationWait.Of(layout, authority, clock.GetUtcNow(), Settling);
         var kept = new ClusterCertificates(trust, earliestExpiry)
         {
             BridgedAt = bridges.ToDictionary(each => each.Key, each => TlsBridge.TimeOf(each.Value)),
-            Rotation = authority?.Describe() ?? "",
+            Rotation = wait?.Describe() ?? authority?.Describe() ?? "",
+            Wait = wait,
             Loss = stored is null ? null : AuthorityLoss.Of(stored, authority!, clock.GetUtcNow()),
         };
         bool isRotating = authority is { IsSteady: false };
@@ -309,7 +317,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     /// <paramref name="mayChange"/> is false, the Secret is only read, and the result is null if it is
     /// missing.</summary>
     private async Task<V1Secret?> AuthorityAsync(
-        ClusterLayout layout, bool mayChange, CancellationToken cancellationToken)
+        ClusterLayout layout, bool mayChange, string? endedWait, CancellationToken cancellationToken)
     {
         V1Secret? secret = await client.GetAsync<V1Secret>(layout.AuthoritySecret, layout.Namespace, cancellationToken);
         TlsSecrets.RefuseForeign(secret, layout);
@@ -331,7 +339,9 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         // A step of a rotation is "distributed" once every Secret that the CA issues has the CA bundle of that step.
         bool isDistributed = state.IsSteady || await IsDistributedAsync(layout, state, cancellationToken);
         bool isRequested = requestedRotation != handledRotation;
-        AuthorityState next = AuthorityPlan.Step(state, isDistributed, isRequested, clock.GetUtcNow(), Settling, Make);
+        DateTimeOffset now = clock.GetUtcNow();
+        bool awaitsClients = RotationWait.Of(layout, state, now, Settling) is { } wait && wait.Override != endedWait;
+        AuthorityState next = AuthorityPlan.Step(state, isDistributed, isRequested, awaitsClients, now, Settling, Make);
         if (next == state)
             return secret;
 
@@ -421,22 +431,27 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         if (authority is null)
             return TlsSecrets.RequireKeys(secret, name);
         TlsSecrets.RefuseForeign(secret, layout);
-        if (!mayChange || (secret is not null && IsUpToDate(secret, names, authority)))
+        if (!mayChange)
             return secret;
 
-        IssuedCertificate leaf = authority.Signer.Issue(
-            subject.Usual, names, clock.GetUtcNow(), AuthorityPlan.LeafLife, RandomNumberGenerator.GetBytes(16));
-
-        // If only the trusted CAs have changed, the Secret keeps its certificate and key, and gets just the new ca.crt.
-        bool isOnlyBundleNew = secret is not null && CanKeepCertificate(secret, names, authority);
-        if (isOnlyBundleNew)
-            leaf = new IssuedCertificate(secret!.Text(TlsSecrets.CertificateKey), secret!.Text(TlsSecrets.PrivateKey));
-        V1Secret desired = TlsSecrets.Build(layout, name, new Dictionary<string, string>
+        // If only the CAs have changed, the Secret keeps its certificate and key.
+        DateTimeOffset now = clock.GetUtcNow();
+        IssuedCertificate leaf = secret is not null && CanKeepCertificate(secret, names, authority)
+            ? new IssuedCertificate(secret.Text(TlsSecrets.CertificateKey), secret.Text(TlsSecrets.PrivateKey))
+            : authority.Signer.Issue(
+                subject.Usual, names, now, AuthorityPlan.LeafLife, RandomNumberGenerator.GetBytes(16));
+        bool isShownToClients = name == layout.ClientTlsSecret;
+        var texts = new Dictionary<string, string>
         {
-            [TlsSecrets.CertificateKey] = leaf.Certificate,
+            [TlsSecrets.CertificateKey] =
+                isShownToClients ? authority.WithCrossSigned(leaf.Certificate, now) : leaf.Certificate,
             [TlsSecrets.PrivateKey] = leaf.Key,
             [TlsSecrets.AuthorityKey] = authority.Bundle(),
-        });
+        };
+        if (secret is not null && texts.All(each => secret.Text(each.Key) == each.Value))
+            return secret;
+
+        V1Secret desired = TlsSecrets.Build(layout, name, texts);
         return secret is null
             ? await client.CreateAsync(desired, cancellationToken)
             : await RewriteAsync(secret, desired, cancellationToken);
@@ -453,9 +468,6 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         return client.PatchAsync(read, changed, cancellationToken);
     }
 
-    private bool IsUpToDate(V1Secret secret, IReadOnlyList<string> names, AuthorityState authority) =>
-        secret.Text(TlsSecrets.AuthorityKey) == authority.Bundle() && CanKeepCertificate(secret, names, authority);
-
     private bool CanKeepCertificate(V1Secret secret, IReadOnlyList<string> names, AuthorityState authority)
     {
         var leaf = new IssuedCertificate(secret.Text(TlsSecrets.CertificateKey), secret.Text(TlsSecrets.PrivateKey));
@@ -463,7 +475,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     }
 
     /// <summary>The cached result of checking one cluster's Secrets. It is valid only while the cluster's generation,
-    /// rotation annotation and TLS state are the same as in <c>Request</c>.</summary>
+    /// rotation annotations and TLS state are the same as in <c>Request</c>.</summary>
     private sealed record CachedCheck(
         string Request, DateTimeOffset At, ClusterCertificates Certificates, bool IsSteady, string Bundle);
 

@@ -9,10 +9,13 @@ public interface ICertificateManager
 {
     /// <summary>Issues or renews certificates as needed, and returns their state.</summary>
     /// <param name="mayChange">If false, the certificates are only read, and nothing is issued or renewed.</param>
+    /// <param name="endedWait">The wait of a CA rotation that the members' last answers have ended, named by its
+    /// <see cref="RotationWait.Override"/>; otherwise null.</param>
     /// <exception cref="BlockedException">A conflicting Secret exists, or a Secret named in the spec is unusable.
     /// </exception>
     /// <exception cref="CertificatePendingException">An external issuer has not issued a certificate yet.</exception>
-    Task<ClusterCertificates> PrepareAsync(ClusterLayout layout, bool mayChange, CancellationToken cancellationToken);
+    Task<ClusterCertificates> PrepareAsync(
+        ClusterLayout layout, bool mayChange, string? endedWait, CancellationToken cancellationToken);
 }
 
 /// <summary>The state of a cluster's certificates.</summary>
@@ -27,6 +30,9 @@ public sealed record ClusterCertificates(TlsCredentials? Trust, DateTimeOffset? 
     /// <summary>A sentence for the status that describes the present step of a CA rotation. It is empty if no rotation
     /// is in progress, and null if the CA's state was not read.</summary>
     public string? Rotation { get; init; }
+
+    /// <summary>What the present step of a CA rotation waits for besides its delay; otherwise null.</summary>
+    public RotationWait? Wait { get; init; }
 
     /// <summary>For each port whose certificate issuer is changing, the time at which its bridge Secret was last
     /// written. The bridge is the temporary Secret that members mount during that change.</summary>

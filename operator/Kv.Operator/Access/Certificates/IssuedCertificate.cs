@@ -23,6 +23,18 @@ public sealed record IssuedCertificate(string Certificate, string Key)
     /// <see cref="AuthorityLoss"/>.</summary>
     public bool CanSign => Key.Length > 0;
 
+    /// <summary>Whether this CA can sign another CA. The CAs of releases before 11.0.0 cannot, because they have a path
+    /// length constraint of 0.</summary>
+    public bool CanCrossSign
+    {
+        get
+        {
+            using var certificate = X509Certificate2.CreateFromPem(Certificate);
+            return CanSign && !certificate.Extensions.OfType<X509BasicConstraintsExtension>()
+                .Any(each => each is { HasPathLengthConstraint: true, PathLengthConstraint: 0 });
+        }
+    }
+
     /// <summary>Whether the certificate and key are valid PEM and match each other.</summary>
     public bool IsPair
     {
@@ -40,18 +52,35 @@ public sealed record IssuedCertificate(string Certificate, string Key)
         }
     }
 
-    /// <summary>Creates a self-signed CA.</summary>
+    /// <summary>Creates a self-signed CA. It has no path length constraint, so that it can sign its successor.
+    /// </summary>
     public static IssuedCertificate MakeAuthority(string name, DateTimeOffset now, TimeSpan life)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(
-            certificateAuthority: true, hasPathLengthConstraint: true, pathLengthConstraint: 0, critical: true));
+            certificateAuthority: true, hasPathLengthConstraint: false, pathLengthConstraint: 0, critical: true));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(
             X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
         using X509Certificate2 made = request.CreateSelfSigned(now - Backdating, now + life);
         return new IssuedCertificate(made.ExportCertificatePem(), key.ExportPkcs8PrivateKeyPem());
+    }
+
+    /// <summary>Returns a certificate with the name and key of another CA, signed by this CA, in PEM. A client that
+    /// trusts only this CA can then verify the other CA's certificates.</summary>
+    public string CrossSign(IssuedCertificate successor)
+    {
+        using var authority = X509Certificate2.CreateFromPem(Certificate, Key);
+        using var other = X509Certificate2.CreateFromPem(successor.Certificate);
+        var request = new CertificateRequest(other.SubjectName, other.PublicKey, HashAlgorithmName.SHA256);
+        foreach (X509Extension extension in other.Extensions)
+            request.CertificateExtensions.Add(extension);
+        request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(
+            authority, includeKeyIdentifier: true, includeIssuerAndSerial: false));
+        byte[] serial = RandomNumberGenerator.GetBytes(16);
+        using X509Certificate2 made = request.Create(authority, NotBefore, NotAfter, serial);
+        return made.ExportCertificatePem();
     }
 
     /// <summary>Issues a certificate for server and client authentication from this CA.</summary>

@@ -56,6 +56,8 @@ public sealed class ReconcileState
 
     public ClientNames Clients { get; } = new();
 
+    public OldCertificateWatch OldCertificates { get; } = new();
+
     public ClusterHistory History { get; } = new();
 
     public PrefixQuotaKeeper PrefixQuotas { get; } = new();

@@ -191,6 +191,7 @@ internal sealed class ClusterObserver(
         CancellationToken token)
     {
         ClusterRecord record = observed.Record;
+        IEnumerable<PortUser> portUsers = observed.Answers.SelectMany(answer => answer.PortUsers ?? []);
 
         observed = observed with
         {
@@ -198,7 +199,7 @@ internal sealed class ClusterObserver(
             UpgradeSnapshot = await UpgradeSnapshots.FindAsync(client, layout, desired, record, token),
             LastSnapshot = await UpgradeSnapshots.FindLastAsync(client, layout, record, token),
             PortUsers = await state.Clients.ReadAsync(
-                client, layout.Namespace, observed.Answers, desired.Times.TrustSettling, token),
+                client, layout.Namespace, portUsers, desired.Times.TrustSettling, token),
             IsSnapshotRunning = await IsSnapshotRunningAsync(layout, desired, observed, token),
         };
         var context = new PlanContext(desired, observed);

@@ -123,7 +123,8 @@ internal sealed class ClusterPreparer(
         await _authority.KeepAsync(layout, state, token);
 
         ClusterCertificates? certificates = null;
-        async Task KeepCertificatesAsync() => certificates = await trust.PrepareAsync(layout, mayChange: true, token);
+        async Task KeepCertificatesAsync() =>
+            certificates = await trust.PrepareAsync(layout, mayChange: true, state.OldCertificates.EndedWait, token);
         ClusterAction? certificateProblem =
             await FindProblemAsync(layout, desired, () => RunWithAdoptionAsync(layout, KeepCertificatesAsync, token));
 
@@ -144,7 +145,8 @@ internal sealed class ClusterPreparer(
         ClusterLayout layout, DesiredCluster desired, CancellationToken token)
     {
         ClusterCertificates? certificates = null;
-        async Task ReadAsync() => certificates = await trust.PrepareAsync(layout, mayChange: false, token);
+        async Task ReadAsync() =>
+            certificates = await trust.PrepareAsync(layout, mayChange: false, endedWait: null, token);
         await FindProblemAsync(layout, desired, ReadAsync);
         return certificates;
     }

@@ -18,8 +18,8 @@ internal sealed class MemberPreparer(
     IKubernetesClient client, IMemberClient members, IClusterEvents events, TimeProvider clock)
 {
     /// <summary>Does the work that needs the members' answers, but must precede the choice of an action. Sends the
-    /// members their quotas for key prefixes and whether they are preferred as the leader, and runs the Job that tries
-    /// a new image and new flags.</summary>
+    /// members their quotas for key prefixes and whether they are preferred as the leader, asks them for the clients
+    /// that a CA rotation waits for, and runs the Job that tries a new image and new flags.</summary>
     /// <returns>The observation, with the result of the Job that tries a new image and new flags before a member gets
     /// them.</returns>
     public async Task<Observation> PrepareAsync(
@@ -31,6 +31,8 @@ internal sealed class MemberPreparer(
             await state.PrefixQuotas.KeepAsync(layout.Cluster, observation, calls, events, token);
             await LeaderPreferenceSender.SendAsync(layout.Cluster, observation, calls, token);
         }
+
+        observation = await state.OldCertificates.CheckAsync(client, members, preparation, observation, token);
 
         var context = new PlanContext(preparation.Desired, observation.Observed);
         ObservedCluster observed = await state.RolloutCheck.AdvanceAsync(client, clock, layout, context, token);

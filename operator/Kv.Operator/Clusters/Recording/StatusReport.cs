@@ -90,7 +90,7 @@ public static class StatusReport
             status.CertificatesExpireAt = expiry.UtcDateTime;
         if (observation.AuthorityRotation is { } rotation)
             status.AuthorityRotation = rotation.Length > 0 ? rotation : null;
-        status.Tls = TlsReport.Make(layout, context, observation.Pods);
+        status.Tls = TlsReport.Make(layout, context, observation);
     }
 
     /// <summary>Builds status.security. If etcd members have joined over a plain peer port, the operator must not close

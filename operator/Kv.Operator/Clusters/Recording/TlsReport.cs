@@ -2,6 +2,8 @@ using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Observing.Readers;
+using Kv.Operator.Clusters.Observing.Trends;
 using Kv.Operator.Clusters.Planning.Context;
 using Kv.Operator.Clusters.Planning.Rules;
 using Kv.Operator.Resources.MemberPods;
@@ -13,12 +15,14 @@ namespace Kv.Operator.Clusters.Recording;
 internal static class TlsReport
 {
     /// <summary>Builds status.tls: the TLS mode and the settings that are in force on each port, and the clients that a
-    /// change of the mode waits for. The settings are stored because they are still needed for a while after the user
-    /// has changed spec.tls. Returns null if the operator has not recorded the ports' modes yet.</summary>
-    public static KvTlsStatus? Make(ClusterLayout layout, PlanContext context, IReadOnlyList<V1Pod> pods)
+    /// change of the mode or a CA rotation waits for. The settings are stored because they are still needed for a while
+    /// after the user has changed spec.tls. Returns null if the operator has not recorded the ports' modes yet.
+    /// </summary>
+    public static KvTlsStatus? Make(ClusterLayout layout, PlanContext context, Observation observation)
     {
         if (context.Observed.Record.Tls is not { } record)
             return null;
+        IReadOnlyList<V1Pod> pods = observation.Pods;
         TlsSpec settings = KubernetesJson.Clone(TlsInForce.Settings(layout.Cluster, record) ?? new TlsSpec());
 
         // If spec.tls was removed before the status had recorded its settings, the settings are read from the running
@@ -37,7 +41,8 @@ internal static class TlsReport
             settings.Peer ??= new() { Issuer = CertificateIssuer.Secret, SecretName = SecretOf(pods, "peer-tls") };
 
         // During a change, the client port accepts both TLS and plain text until the clients have switched.
-        string[] clients = record.Client.AcceptsBoth ? [.. TlsRules.ClientsToWaitFor(context)] : [];
+        IEnumerable<string> ofMode = record.Client.AcceptsBoth ? TlsRules.ClientsToWaitFor(context) : [];
+        string[] clients = [.. ofMode.Union(observation.OldCertificateUsers).Take(ClientNames.PerKindMax)];
         return new KvTlsStatus
         {
             Client = TlsInForce.Write(record.Client),

@@ -26,6 +26,9 @@ public sealed record Observation(
     /// null if the CA was not read.</summary>
     public string? AuthorityRotation { get; init; }
 
+    /// <summary>The clients that a CA rotation waits for, each as its address and pod.</summary>
+    public IReadOnlyList<string> OldCertificateUsers { get; init; } = [];
+
     /// <summary>The problem to report if the operator has recently replaced a lost CA with a new one; otherwise null.
     /// </summary>
     public Assessment? AuthorityLoss { get; init; }

@@ -5,10 +5,10 @@ using Kv.Operator.Clusters.Model;
 namespace Kv.Operator.Clusters.Observing.Trends;
 
 /// <summary>Merges the members' lists of recent clients, and finds the pods behind their addresses, so that the status
-/// can name the clients that a change of TLS waits for.</summary>
+/// can name the clients that a change of TLS or a CA rotation waits for.</summary>
 public sealed class ClientNames
 {
-    private const int PerKindMax = 16;
+    public const int PerKindMax = 16;
 
     private Dictionary<string, string> _names = [];
 
@@ -19,13 +19,13 @@ public sealed class ClientNames
     public async Task<IReadOnlyList<PortUser>> ReadAsync(
         IKubernetesClient client,
         string @namespace,
-        IEnumerable<ObservedMemberStatus> answers,
+        IEnumerable<PortUser> reported,
         TimeSpan within,
         CancellationToken cancellationToken)
     {
         PortUser[] users =
         [
-            .. answers.SelectMany(answer => answer.PortUsers ?? []).Where(user => user.Absence < within)
+            .. reported.Where(user => user.Absence < within)
                 .DistinctBy(user => (user.Name, user.HasTls)).OrderBy(user => user.Name, StringComparer.Ordinal)
                 .GroupBy(user => user.HasTls).SelectMany(kind => kind.Take(PerKindMax)),
         ];
