@@ -1,8 +1,8 @@
 using Grpc.Core;
 using Kv.Raft;
+using Kv.Server.Tls;
 using Kv.Server.Tokens;
 using Kv.Store;
-using Kv.Server.Tls;
 using Kvoperator;
 
 namespace Kv.Server.Calls;

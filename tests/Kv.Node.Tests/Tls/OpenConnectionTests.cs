@@ -93,7 +93,8 @@ public sealed class OpenConnectionTests
         var files = new TlsSnapshot(null, null, TrustAnchors.FromPem(_old.Pem), null);
         var connections = new TrustedConnections(() => Task.FromResult(files), time, NullLogger.Instance);
         var alice = new PresentedChain([_old.Issue("alice").Certificate], []);
-        ShownChain shown = new CertificateRules(new()).Accept(alice, CertificateUse.Calling, files);
+        ChainVerdict verdict = files.Trust.Verify(alice, new VerifyOptions(CertificateUse.Calling));
+        var shown = ShownChain.OfRemote(alice, verdict.Path, CertificateUse.Calling);
         var stream = new RevocableTlsStream(new MemoryStream(), new IPEndPoint(7, 1), leaveOpen: false);
         connections.Add(stream, shown, ConnectionKind.FromClient, files);
 

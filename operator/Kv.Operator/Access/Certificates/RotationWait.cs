@@ -12,8 +12,8 @@ namespace Kv.Operator.Access.Certificates;
 public abstract record RotationWait(string Override)
 {
     /// <summary>How long the rotation from a lost CA waits for restarts. The members' certificates cannot be renewed
-    /// meanwhile, and have at least a third of their life left when the wait begins.</summary>
-    internal static readonly TimeSpan AfterLossMax = AuthorityPlan.LeafLife / 6;
+    /// meanwhile, and are valid for at least 30 more days when the wait begins.</summary>
+    internal static readonly TimeSpan AfterLossMax = TimeSpan.FromDays(15);
 
     /// <summary>The end of a message for the status. The kubectl plugin makes a command of it.</summary>
     private string Annotate => $"annotate the cluster with {Names.RefuseClients}={Override}";

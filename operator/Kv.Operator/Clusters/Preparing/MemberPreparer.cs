@@ -32,7 +32,8 @@ internal sealed class MemberPreparer(
             await LeaderPreferenceSender.SendAsync(layout.Cluster, observation, calls, token);
         }
 
-        observation = await state.OldCertificates.CheckAsync(client, members, preparation, observation, token);
+        observation = await state.OldCertificates.CheckAsync(
+            client, members, layout, preparation.Certificates?.Wait, observation, token);
 
         var context = new PlanContext(preparation.Desired, observation.Observed);
         ObservedCluster observed = await state.RolloutCheck.AdvanceAsync(client, clock, layout, context, token);

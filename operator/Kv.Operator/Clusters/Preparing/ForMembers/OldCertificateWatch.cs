@@ -1,5 +1,6 @@
 using Kv.Kubernetes;
 using Kv.Operator.Access.Certificates;
+using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Observing.Readers;
 using Kv.Operator.Clusters.Observing.Trends;
@@ -25,12 +26,13 @@ public sealed class OldCertificateWatch
     internal async Task<Observation> CheckAsync(
         IKubernetesClient client,
         IMemberClient members,
-        Preparation preparation,
+        ClusterLayout layout,
+        RotationWait? awaited,
         Observation observation,
         CancellationToken token)
     {
         EndedWait = null;
-        if (preparation.Certificates?.Wait is not RotationWait.ForOldCertificates wait)
+        if (awaited is not RotationWait.ForOldCertificates wait)
             return observation;
 
         ObservedCluster observed = observation.Observed;
@@ -39,21 +41,23 @@ public sealed class OldCertificateWatch
         if (observed.Record.Hibernation is { ExplainsSilence: true })
         {
             // The clients that were listed before the members stopped will return when the cluster wakes.
-            users = [.. preparation.Layout.Cluster.Status?.Tls?.Clients ?? []];
+            users = [.. layout.Cluster.Status?.Tls?.Clients ?? []];
             bool hasNoClients = observed.Record.Hibernation.Step == HibernationStep.Asleep && users.Count == 0;
             obstacle = hasNoClients ? "" : "The members cannot list their clients until they are awake.";
         }
         else
         {
-            // A pod counts even if the record lacks its member, because the status may have been lost.
-            TimeSpan olderThan = preparation.Desired.IsPaused ? TimeSpan.Zero : DrainAge(wait, observed.Now);
+            TimeSpan olderThan = layout.Cluster.Spec.Paused == true ? TimeSpan.Zero : DrainAge(wait, observed.Now);
+
+            // A pod counts even if the record lacks its member, because the status may have been lost. A member that is
+            // still joining has no clients.
             IEnumerable<string> names = observed.Record.Members.Select(member => member.Name)
                 .Union(observed.Pods.Where(pod => pod.IsOurs).Select(pod => pod.Member))
                 .Where(name => observed.Record.Find(name)?.Phase != MemberPhase.Joining);
             Answer[] answers = await Task.WhenAll(
                 names.Select(name => AskAsync(members, observation, name, wait, olderThan, token)));
             IReadOnlyList<PortUser> recent = await _names.ReadAsync(
-                client, preparation.Layout.Namespace, answers.SelectMany(each => each.Users), wait.Period, token);
+                client, layout.Namespace, answers.SelectMany(each => each.Users), wait.Period, token);
             users = [.. recent.Select(user => user.Name)];
             obstacle = answers.Select(each => each.Obstacle).FirstOrDefault(text => text.Length > 0) ?? "";
         }
