@@ -46,6 +46,26 @@ public sealed class StandbyPlanTests
             spec);
     }
 
+    [Theory]
+    [InlineData("{}", """{ "tls": { "client": { "enabled": false } } }""")]
+    [InlineData(
+        """{ "client": { "issuer": "Operator" } }""",
+        """{ "tls": { "client": { "requireClientCertificate": false } }, "auth": { "enabled": true } }""")]
+    public void A_new_site_gets_the_security_settings_that_the_spec_of_its_source_leaves_out(string tls, string kept)
+    {
+        ClusterView source = ClusterOf(
+            "east",
+            $$"""{ "tls": {{tls}}, "archive": { "destination": { "s3": { "bucket": "east" } } } }""",
+            $$"""{ "clusterId": "e1", "security": {{kept}} }""");
+
+        JsonObject spec = StandbySpecs.OfNewSite(
+            source, ClusterOf("west", "{}", "{}"), new SiteBucket(new Dictionary<string, string>()), null);
+
+        spec.Remove("archive");
+        spec.Remove("standby");
+        AssertSame(kept, spec);
+    }
+
     [Fact]
     public void An_old_source_forgets_its_past_and_names_itself()
     {
