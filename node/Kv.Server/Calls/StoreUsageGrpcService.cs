@@ -78,7 +78,7 @@ internal sealed class StoreUsageGrpcService(MvccStore store, MemberUsage usage, 
         Prefixes =
         {
             (rule.Depth > 0 ? store.Usage.Divide(root, rule, rowsMax) : [])
-                .Select(each => RowOf(each.Prefix.Span, each.Usage, usage.MaskOf(each.Prefix.Span, rule))),
+                .Select(each => RowOf(each.Prefix.Span, each.Usage, usage.HidesNames ? CallerUsage.Hidden : "")),
         },
         Quotas =
         {

@@ -358,7 +358,7 @@ internal static class FlagList
         Count("usage-prefix-depth", "2",
             "Levels of a key prefix in the metrics and on the status page; 0 shows no prefixes. Not an etcd flag."),
         Switch("usage-public-names", "false",
-            "Shows callers and key prefixes without a login, even if clients must authenticate. Not an etcd flag."),
+            "Names callers and key prefixes in the metrics, which need no login. Not an etcd flag."),
         Text("prefix-quotas-file", "",
             "YAML file with quotas for key prefixes. It is read again every second. Not an etcd flag."),
         Text("audit-log-output", "",

@@ -68,8 +68,7 @@ internal sealed class NodeServices : IDisposable
         Reads = new LinearizableReads(
             replicated.Inbox, replicated.View, configuration.Timing.RequestTimeout, diagnostics);
         StoreMaintenance = new StoreMaintenance(store, member.Lanes.Apply, member.Pacer, diagnostics);
-        Usage = new MemberUsage(
-            store.Kv, configuration, () => store.Auth.IsEnabled, TimeProvider.System, diagnostics.Log);
+        Usage = new MemberUsage(store.Kv, configuration, TimeProvider.System, diagnostics.Log);
         Usage.ReportTo(diagnostics.Metrics.Usage);
         Quota = CreateQuota();
         member.CompactionPace.IsPrefixQuotaNear = () => Quota.Prefixes is { IsAnyHistoryHalfFull: true };

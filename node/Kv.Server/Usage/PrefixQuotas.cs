@@ -38,9 +38,6 @@ internal sealed class PrefixQuotas
     /// <summary>Either branch may run, so the puts of both must be allowed.</summary>
     public bool AllowsTxn(ReadOnlySpan<byte> request) => _states.Length == 0 || PutChecks.All(request, _allows);
 
-    /// <summary>The length of the quota's prefix that the key begins with, or 0 if the key has no quota.</summary>
-    public int PrefixLengthOf(ReadOnlySpan<byte> key) => Find(key)?.Quota.Start.Length ?? 0;
-
     private KeyUsage CostOf(PrefixQuota quota) => PrefixQuota.CostOf(_usage.Of(quota.Start, quota.End));
 
     private bool Allows(in PutRequestView put)

@@ -30,8 +30,9 @@ public sealed class QuotaTests
         Assert.Empty((await cluster.AskAsync<AlarmResponse>("m3", "Maintenance/Alarm", new AlarmRequest())).Alarms);
         await cluster.MustAgreeAsync();
         Uri first = cluster.Nodes["m1"].Url;
-        Assert.Equal(3, await Metrics.ReadAsync(first, "kv_node_prefix_keys{prefix=\"/a/\"}"));
-        Assert.Equal(3312, await Metrics.ReadAsync(first, "kv_node_quota_bytes{mode=\"Enforce\",prefix=\"/a/\"}"));
+        Assert.Equal(4, await Metrics.ReadAsync(first, "kv_node_prefix_keys{prefix=\"(hidden)\"}"));
+        Assert.Equal(
+            3312, await Metrics.ReadAsync(first, "kv_node_quota_bytes{mode=\"Enforce\",prefix=\"(hidden 1)\"}"));
     }
 
     [Fact]

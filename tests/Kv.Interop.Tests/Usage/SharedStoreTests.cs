@@ -21,7 +21,9 @@ public sealed class SharedStoreTests : IDisposable
     {
         await File.WriteAllTextAsync(_folder["quotas"], "- { prefix: /a/, size: 5Mi }", Token);
         await using TestCluster cluster = await TestCluster.StartAsync(
-            [NodeProgram.Ours, NodeProgram.Ours, NodeProgram.Ours], $"--prefix-quotas-file={_folder["quotas"]}");
+            [NodeProgram.Ours, NodeProgram.Ours, NodeProgram.Ours],
+            $"--prefix-quotas-file={_folder["quotas"]}",
+            "--usage-public-names");
         using HttpClient flooding = await _servers.StartAsync(cluster, "a");
         using HttpClient other = await _servers.StartAsync(cluster, "b");
 

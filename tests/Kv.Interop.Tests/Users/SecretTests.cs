@@ -53,7 +53,7 @@ public sealed class SecretTests
         string all = output.ToString();
         Assert.Contains("apply request took too long", all, StringComparison.Ordinal);
         Assert.Contains("\"method\":\"Auth.UserChangePassword\"", all, StringComparison.Ordinal);
-        Assert.Contains("kv_node_caller_requests_total{caller=\"root\"", all, StringComparison.Ordinal);
+        Assert.Contains("kv_node_caller_requests_total{caller=\"(hidden)\"", all, StringComparison.Ordinal);
         foreach (string secret in secrets)
         {
             Assert.DoesNotContain(secret, all, StringComparison.Ordinal);

@@ -17,56 +17,47 @@ public sealed class PrivateUsageTests : IDisposable
     private readonly NodeMetrics _metrics = new(() => []);
 
     [Theory]
-    [InlineData(false, false, false, true)]
-    [InlineData(true, false, false, false)]
-    [InlineData(false, true, false, false)]
-    [InlineData(true, true, true, true)]
-    public void A_member_that_checks_its_clients_names_none(bool hasAuth, bool hasCa, bool isAllowed, bool isShown)
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_metrics_have_names_only_on_request(bool isShown)
     {
-        MemberUsage usage = Open(hasAuth, hasCa, $"--usage-public-names={isAllowed}");
-        _harness.Put("/payroll/1", "v");
+        MemberUsage usage = isShown ? Open("--usage-public-names") : Open();
+        usage.Quotas.Replace(QuotaText.Parse("[{ prefix: /tenant/, size: 1Gi }]"));
+        foreach (string key in (string[])["/payroll/1", "/tenant/1", "/registry/secrets/1"])
+            _harness.Put(key, "v");
         usage.Callers.Of("user", "alice").CountRequest();
-        usage.Callers.Of("user", "bob").CountRequest();
         usage.Callers.Of("address", "10.0.0.7").CountRequest();
 
         string page = Scrape();
 
-        Assert.All(["payroll", "alice", "10.0.0.7"], name => Assert.Equal(isShown, Has(name)));
-        Assert.NotEqual(isShown, Has("kv_node_caller_requests_total{caller=\"(hidden)\",kind=\"user\"} 2"));
-        Assert.Equal(isShown ? "" : "(hidden)", usage.MaskOf("/payroll/"u8, usage.Rule));
-
-        bool Has(string text) => page.Contains(text, StringComparison.Ordinal);
+        Assert.All(
+            ["/payroll/", "/tenant/", "/registry/", "alice", "10.0.0.7"],
+            name => Assert.Equal(isShown, page.Contains(name, StringComparison.Ordinal)));
     }
 
-    [Theory]
-    [InlineData("/users/", "(other)")]
-    [InlineData("/payroll/pods/", "(other)")]
-    [InlineData("/registry/pods/", "/registry/pods/")]
-    [InlineData("/registry/example.io/widgets/", "/registry/example.io/widgets/")]
-    [InlineData("/registry/10.0.0.7/", "/registry/")]
-    [InlineData("/tenant/", "/tenant/")]
-    [InlineData("/tenant/pods/", "/tenant/pods/")]
-    [InlineData("/tenant/registry/pods/", "/tenant/registry/pods/")]
-    public void Keys_count_for_their_resource_type_or_quota(string start, string shown)
+    [Fact]
+    public void Without_names_the_metrics_keep_the_totals_and_tell_quotas_apart()
     {
-        Open(hasAuth: true, hasCa: false, "--usage-prefix-depth=6").Quotas
-            .Replace(QuotaText.Parse("[{ prefix: /tenant/, size: 1Gi }]"));
-        _harness.Put("/registry/apiextensions.k8s.io/customresourcedefinitions/widgets.example.io", "v");
-        _harness.Put($"{start}alice/1", "v");
+        MemberUsage usage = Open();
+        usage.Quotas.Replace(QuotaText.Parse("[{ prefix: /b/, size: 2k }, { prefix: /a/, size: 1k }]"));
+        _harness.Put("/a/1", "v");
         Scrape();
-        _harness.Put($"{start}bob/1", "v");
+        _harness.Put("/c/d/1", "v");
+        usage.Callers.Of("user", "alice").CountRequest();
+        usage.Callers.Of("user", "bob").CountRequest();
 
-        string page = Scrape();
+        string[] lines = Scrape().Split('\n');
 
-        Assert.Contains($"kv_node_prefix_keys{{prefix=\"{shown}\"}} 2", page, StringComparison.Ordinal);
-        Assert.Contains($"kv_node_prefix_writes_total{{prefix=\"{shown}\"}} 1", page, StringComparison.Ordinal);
-        Assert.DoesNotContain("alice", page, StringComparison.Ordinal);
+        Assert.Contains("kv_node_prefix_keys{prefix=\"(hidden)\"} 2", lines);
+        Assert.Contains("kv_node_prefix_writes_total{prefix=\"(hidden)\"} 1", lines);
+        Assert.Contains("kv_node_caller_requests_total{caller=\"(hidden)\",kind=\"user\"} 2", lines);
+        Assert.Contains("kv_node_quota_bytes_max{mode=\"Enforce\",prefix=\"(hidden 2)\"} 2000", lines);
     }
 
     [Fact]
     public void Only_the_name_of_an_API_group_adds_a_level()
     {
-        Open(hasAuth: false, hasCa: false, "--usage-prefix-depth=2");
+        Open("--usage-public-names", "--usage-prefix-depth=2");
         _harness.Put("/users/alice@example.com/tok-123/1", "v");
 
         Assert.DoesNotContain("tok-123", Scrape(), StringComparison.Ordinal);
@@ -79,12 +70,10 @@ public sealed class PrivateUsageTests : IDisposable
         _folder.Dispose();
     }
 
-    private MemberUsage Open(bool hasAuth, bool hasCa, string flag)
+    private MemberUsage Open(params string[] flags)
     {
-        NodeConfiguration read = ConfigurationReaderTests.Read($"--data-dir={_folder["data"]}", flag);
-        var tls = read.Tls with { Client = read.Tls.Client with { TrustedAuthorities = hasCa ? "ca.crt" : "" } };
-        var usage = new MemberUsage(
-            _harness.Store, read with { Tls = tls }, () => hasAuth, TimeProvider.System, NullLogger.Instance);
+        NodeConfiguration read = ConfigurationReaderTests.Read([$"--data-dir={_folder["data"]}", .. flags]);
+        var usage = new MemberUsage(_harness.Store, read, TimeProvider.System, NullLogger.Instance);
         usage.ReportTo(_metrics.Usage);
         return usage;
     }
