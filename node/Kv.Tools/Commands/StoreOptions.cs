@@ -53,6 +53,7 @@ internal sealed class StoreOptions(string? role = null)
         string? endpoint = parsed.GetValue(option) ?? (location.Scheme == "s3"
             ? settings.Variable("AWS_ENDPOINT_URL_S3") ?? settings.Variable("AWS_ENDPOINT_URL")
             : null);
+        endpoint = endpoint is null ? null : UrlLogins.RemoveFrom(endpoint);
         bool isUrl = Uri.TryCreate(endpoint, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https";
         if (endpoint is not null && !isUrl && location.Scheme != "file")
             throw new CommandFailedException($"{option.Name}: '{endpoint}' is not an HTTP or HTTPS URL");

@@ -56,7 +56,7 @@ internal sealed class ClusterSection(
             ["Prefix", "Keys", "Size", "History"],
             prefixes.Select(each => new[]
             {
-                DisplayFormat.Code(each.MaskedPrefix is "" ? each.Prefix : each.MaskedPrefix),
+                DisplayFormat.Code(each.Prefix),
                 Markup.Of($"{each.Keys}"),
                 Markup.Of($"{DisplayFormat.Bytes(each.Bytes)}"),
                 Markup.Of($"{DisplayFormat.Bytes(each.HistoryBytes)}"),

@@ -27,7 +27,7 @@ public sealed class Markup
     internal static Markup OfConstant(string before, string constant, string after) => new(before + constant + after);
 
     /// <summary>The interpolated string handler that builds markup. The handler HTML-escapes each interpolated string,
-    /// after hiding the client names and keys that <see cref="PrivateNames"/> finds in the string.</summary>
+    /// after removing the logins from its URLs.</summary>
     [InterpolatedStringHandler]
     public readonly struct Builder(int literalLength, int holes)
     {
@@ -46,14 +46,15 @@ public sealed class Markup
 
         public void AppendFormatted(long number) => _text.Append(CultureInfo.InvariantCulture, $"{number}");
 
-        /// <summary>Appends an interpolated text to the HTML, after shortening it, hiding the client names and keys in
-        /// it, and escaping it.</summary>
+        /// <summary>Appends an interpolated text to the HTML, after removing the logins from its URLs, shortening it,
+        /// and escaping it.</summary>
         public void AppendFormatted(string? text)
         {
             if (text is null)
                 return;
+            text = UrlLogins.RemoveFrom(text);
             string shown = text.Length > TextMax ? $"{text.AsSpan(0, TextMax)}…" : text;
-            _text.Append(WebUtility.HtmlEncode(PrivateNames.Hide(shown)));
+            _text.Append(WebUtility.HtmlEncode(shown));
         }
     }
 }

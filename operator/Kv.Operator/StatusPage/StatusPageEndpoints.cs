@@ -1,9 +1,11 @@
+using System.Net;
 using Microsoft.AspNetCore.Http;
 
 namespace Kv.Operator.StatusPage;
 
 /// <summary>The read-only status page: <c>/</c> serves the HTML and <c>/events</c> streams updates. It uses only the
-/// informer caches and never queries the API server or a member.</summary>
+/// informer caches and never queries the API server or a member. The page has no login of its own, so it answers only
+/// through a port forward, for which Kubernetes checks the caller's rights.</summary>
 public sealed class StatusPageEndpoints
 {
     private readonly PageCache _feed;
@@ -45,8 +47,8 @@ public sealed class StatusPageEndpoints
             await _streams.ServeAsync(context);
     }
 
-    /// <summary>Sets the security headers of the response, and checks the request's method. Returns true for GET and
-    /// HEAD. For any other method, sets the status 405 and returns false.</summary>
+    /// <summary>Sets the security headers of the response, and checks the request. Returns true for GET and HEAD
+    /// through a port forward. Otherwise sets the status 403 or 405, and returns false.</summary>
     private static bool PrepareResponse(HttpContext context)
     {
         IHeaderDictionary headers = context.Response.Headers;
@@ -56,10 +58,25 @@ public sealed class StatusPageEndpoints
         headers.XFrameOptions = "DENY";
         headers["Referrer-Policy"] = "no-referrer";
         headers["Cross-Origin-Resource-Policy"] = "same-origin";
+        if (!IsForwarded(context.Connection))
+        {
+            context.Response.StatusCode = StatusCodes.Status403Forbidden;
+            return false;
+        }
+
         if (HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method))
             return true;
         context.Response.StatusCode = StatusCodes.Status405MethodNotAllowed;
         headers.Allow = "GET, HEAD";
         return false;
     }
+
+    // A port forward connects to localhost from inside the pod. Both ends are checked, because a service mesh passes on
+    // other pods' connections from a loopback address, but to the pod's own address.
+    private static bool IsForwarded(ConnectionInfo connection) =>
+        connection is { LocalIpAddress: { } local, RemoteIpAddress: { } remote } &&
+        IsLoopback(local) && IsLoopback(remote);
+
+    private static bool IsLoopback(IPAddress address) =>
+        IPAddress.IsLoopback(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address);
 }

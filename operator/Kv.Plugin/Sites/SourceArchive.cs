@@ -106,7 +106,11 @@ internal sealed record SourceArchive(JsonNode Destination, string Namespace, str
     {
         string[] fields = [StoreField.Account, StoreField.Endpoint, StoreField.Region];
         foreach (string field in fields.Where(each => Store?[each] is not null))
-            yield return $"--{Kind}-{field}={Store.Text(field).Replace("$", "$$", StringComparison.Ordinal)}";
+        {
+            string value = UrlLogins.RemoveFrom(Store.Text(field));
+            yield return $"--{Kind}-{field}={value.Replace("$", "$$", StringComparison.Ordinal)}";
+        }
+
         if (Store.Text(StoreField.Addressing) is { Length: > 0 } style)
             yield return style == nameof(S3Addressing.Path) ? "--s3-addressing=path" : "--s3-addressing=virtual-host";
     }

@@ -112,8 +112,6 @@ public sealed class ArchiveRestoreTests
             () => world.RestoreAsync(new RestoreTarget { DeletedKey = "payroll"u8.ToArray() }));
 
         Assert.Contains("payroll", refusal.Message, StringComparison.Ordinal);
-        Assert.DoesNotContain(
-            "payroll", Operator.StatusPage.PrivateNames.Hide(refusal.Message), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -93,7 +93,7 @@ internal sealed record SnapshotRecord(
     /// are safe in a Job's arguments. The copy comes from an annotation, which users can forge.</summary>
     private bool Describes(V1KvSnapshot snapshot)
     {
-        if (Subject != SubjectOf(snapshot))
+        if (UrlLogins.RemoveFrom(Subject ?? "") != SubjectOf(snapshot))
             return false;
         if (Status is null || Namespace is null)
             return false;
