@@ -30,12 +30,16 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
             return Assessment.Problem("ClusterMissing", $"{subject} does not exist in this namespace.");
         if (cluster.DeletionTimestamp() is not null)
             return Assessment.Problem("ClusterMissing", $"{subject} is being deleted.");
+
+        // A KvSnapshot that repeats the endpoint of its cluster reveals nothing more, and may be a scheduled backup.
+        if (EndpointLogins.In(snapshot.Spec.Destination).Except(EndpointLogins.In(layout.Spec)).Any())
+            return Assessment.Problem(Reasons.InvalidSpec, EndpointLogins.Problem);
         if (await FindForbiddenAsync(snapshot, layout, cancellationToken) is { } forbidden)
             return Assessment.Problem("DestinationNotAllowed", forbidden);
         if (snapshot.Spec.CopyOf is not null)
             return await FindForCopyAsync(snapshot, layout, cancellationToken);
 
-        // If the cluster encrypts its snapshots in this store, the KvSnapshot must use only those public keys.
+        // If the cluster encrypts its backups, the KvSnapshot must use only the cluster's public keys.
         if (AllowedDestinations.RecipientsFor(layout.Spec, snapshot.Spec.Destination) is { } required &&
             snapshot.Spec.Destination.Encryption?.Recipients.All(required.Contains) != true)
         {
@@ -150,21 +154,30 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
         if (!SnapshotReport.IsGood(source))
             return Assessment.Problem("SourceMissing", $"The KvSnapshot {name} cannot be copied until it is Done.");
 
-        // A copy has the same bytes as its original, and the ending .age marks an encrypted file.
-        if (AllowedDestinations.RecipientsFor(layout.Spec, copy.Spec.Destination) is not null &&
-            !SnapshotStorage.Of(source).Ending.EndsWith(".age", StringComparison.Ordinal))
-        {
+        if (!IsEncryptedForCopy(source, copy.Spec.Destination, layout.Spec))
             return Assessment.Problem("DestinationNotAllowed", NeedsEncryption(copy));
-        }
 
         return await FindForReadingAsync(source, reader: null, cancellationToken) ??
             await FindAtDestinationAsync(copy, cancellationToken);
     }
 
+    /// <summary>Whether a file is encrypted as the destination of its copy requires. A copy has the same bytes as its
+    /// original, and the ending .age marks an encrypted file. A file for a former key may go only to
+    /// spec.snapshots.copyTo, because that key may have been replaced after a leak.</summary>
+    private static bool IsEncryptedForCopy(V1KvSnapshot source, SnapshotDestination destination, KvClusterSpec cluster)
+    {
+        if (AllowedDestinations.RecipientsFor(cluster, destination) is not { } allowed)
+            return true;
+        if (!SnapshotStorage.Of(source).Ending.EndsWith(".age", StringComparison.Ordinal))
+            return false;
+        return AllowedDestinations.IsSameStore(cluster.Snapshots?.CopyTo, destination) ||
+            BackupKeys.RecipientsOf(source).All(allowed.Contains);
+    }
+
     private static string NeedsEncryption(V1KvSnapshot snapshot) =>
-        $"The KvCluster {snapshot.Spec.Cluster} encrypts its snapshots in " +
-        $"{AllowedDestinations.Describe(snapshot.Spec.Destination)}. Use the same encryption.recipients, or add a " +
-        "destination without encryption to spec.allowedSnapshotDestinations.";
+        $"The KvCluster {snapshot.Spec.Cluster} encrypts its backups, so a snapshot in " +
+        $"{AllowedDestinations.Describe(snapshot.Spec.Destination)} must be encrypted for its keys, and no others. " +
+        "Use the same encryption.recipients, or add the destination to spec.allowedSnapshotDestinations.";
 
     private static IReadOnlyList<string> MissingTlsKeys(V1Secret secret) =>
         [.. TlsKeys.Where(key => secret.Data?.ContainsKey(key) != true)];

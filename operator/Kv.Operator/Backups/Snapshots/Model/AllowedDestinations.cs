@@ -1,3 +1,4 @@
+using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Resources.Pods;
@@ -19,11 +20,7 @@ internal static class AllowedDestinations
         bool isUsedBySpec = IsSameStore(cluster.Snapshots?.Destination, destination) ||
             IsSameStore(cluster.Snapshots?.CopyTo, destination) ||
             IsSameStore(cluster.Upgrade?.Destination, destination);
-        return isUsedBySpec || listed.Any(ContainsDestination);
-
-        bool ContainsDestination(SnapshotDestination allowed) =>
-            IsSameStore(allowed, destination) &&
-            FolderOf(destination).StartsWith(FolderOf(allowed), StringComparison.Ordinal);
+        return isUsedBySpec || listed.Any(each => Covers(each, destination));
     }
 
     /// <summary>Whether an existing, verified snapshot proves that the cluster was once allowed to use the
@@ -33,23 +30,41 @@ internal static class AllowedDestinations
         SnapshotReport.IsGood(existing) && existing.Status.Restored != true &&
         IsSameStore(existing.Spec.Destination, destination) && SnapshotLineage.IsOf(existing, layout);
 
-    /// <summary>Returns the public keys for which the cluster's spec encrypts snapshots in the destination's bucket or
-    /// claim. A KvSnapshot that is stored there must be encrypted, and only for keys from this set.</summary>
-    /// <returns>Null if encryption is not required, because the spec allows unencrypted snapshots there or does not
-    /// name that bucket or claim.</returns>
+    /// <summary>Returns the public keys for which a snapshot in the destination may be encrypted. It must be encrypted,
+    /// and only for keys from this set. A destination that the spec does not name gets all keys of the spec.</summary>
+    /// <returns>Null if encryption is not required, because the spec names that destination without encryption, or
+    /// encrypts nothing.</returns>
     public static IReadOnlySet<string>? RecipientsFor(KvClusterSpec cluster, SnapshotDestination destination)
     {
-        List<SnapshotEncryption?> encryptions =
+        SnapshotDestination?[] own = [cluster.Snapshots?.Destination, ForUpgrades(cluster)];
+        IList<SnapshotDestination> listed = cluster.AllowedSnapshotDestinations ?? [];
+        List<SnapshotEncryption?> named =
         [
-            .. new[] { cluster.Snapshots?.Destination, cluster.Upgrade?.Destination }
-                .Concat(cluster.AllowedSnapshotDestinations ?? [])
-                .Where(each => IsSameStore(each, destination)).Select(each => each!.Encryption),
+            .. own.Where(each => IsSameStore(each, destination))
+                .Concat(listed.Where(each => Covers(each, destination))).Select(each => each!.Encryption),
         ];
         if (IsSameStore(cluster.Snapshots?.CopyTo, destination))
-            encryptions.Add(cluster.Snapshots!.Destination.Encryption);
-        if (encryptions.Count == 0 || encryptions.Contains(null))
+            named.Add(cluster.Snapshots!.Destination.Encryption);
+        if (named.Contains(null))
             return null;
-        return encryptions.SelectMany(each => each!.Recipients).ToHashSet();
+
+        IEnumerable<SnapshotEncryption?> encryptions = named.Count > 0
+            ? named
+            : own.Concat(listed).Append(cluster.Archive?.Destination).Select(each => each?.Encryption);
+        HashSet<string> recipients = [.. encryptions.SelectMany(each => each?.Recipients ?? [])];
+        return recipients.Count > 0 ? recipients : null;
+    }
+
+    /// <summary>Returns spec.upgrade.destination, or null if it is not set. Unless it has keys of its own, it gets
+    /// those of spec.snapshots, so that an omitted field makes no plain copy.</summary>
+    public static SnapshotDestination? ForUpgrades(KvClusterSpec cluster)
+    {
+        SnapshotDestination? destination = cluster.Upgrade?.Destination;
+        if (destination is not { Encryption: null } || cluster.Snapshots?.Destination.Encryption is not { } keys)
+            return destination;
+        destination = KubernetesJson.Clone(destination);
+        destination.Encryption = keys;
+        return destination;
     }
 
     public static string Describe(SnapshotDestination destination) => StoreAccess.Of(destination) switch
@@ -67,6 +82,10 @@ internal static class AllowedDestinations
         return string.IsNullOrEmpty(folder) ? "" : folder + "/";
     }
 
-    private static bool IsSameStore(SnapshotDestination? allowed, SnapshotDestination destination) =>
+    private static bool Covers(SnapshotDestination allowed, SnapshotDestination destination) =>
+        IsSameStore(allowed, destination) &&
+        FolderOf(destination).StartsWith(FolderOf(allowed), StringComparison.Ordinal);
+
+    public static bool IsSameStore(SnapshotDestination? allowed, SnapshotDestination destination) =>
         allowed is not null && StoreAccess.Of(allowed).IsSameStore(StoreAccess.Of(destination));
 }

@@ -13,7 +13,7 @@ namespace Kv.Operator.Backups.Snapshots.Model;
 public static class UpgradeSnapshots
 {
     public static V1KvSnapshot Build(ClusterLayout layout, ClusterAction.TakeSnapshot take) =>
-        Build(layout, take.Name, take.At, SnapshotNames.UpgradeLabel, layout.UpgradeDestination!);
+        Build(layout, take.Name, take.At, SnapshotNames.UpgradeLabel, DestinationOf(layout));
 
     /// <summary>Builds the KvSnapshot that is taken before a cluster hibernates. It is labelled as a scheduled
     /// snapshot, so that retention does not delete a pre-upgrade snapshot to make room for it.</summary>
@@ -48,9 +48,12 @@ public static class UpgradeSnapshots
         if (!isAwaited || record.UpgradeSnapshot is not { Step: UpgradeSnapshotStep.Taking } asked)
             return null;
         return await client.GetAsync<V1KvSnapshot>(asked.Name, layout.Namespace, cancellationToken) is { } snapshot
-            ? Read(snapshot, layout, asked.At, layout.UpgradeDestination!)
+            ? Read(snapshot, layout, asked.At, DestinationOf(layout))
             : null;
     }
+
+    private static SnapshotDestination DestinationOf(ClusterLayout layout) =>
+        AllowedDestinations.ForUpgrades(layout.Spec) ?? layout.UpgradeDestination!;
 
     /// <summary>Builds the KvSnapshot that the operator takes before an upgrade or a hibernation.</summary>
     /// <param name="at">When the operator asked for the snapshot. This time and the KvCluster's UID are stored in
