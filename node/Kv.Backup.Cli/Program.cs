@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Kv.Client;
 using Kv.Files;
 using Kv.Primitives;
@@ -12,12 +13,36 @@ internal static class Program
     private static Task<int> Main(string[] arguments)
     {
         ProxyVariables.Install();
-        var commands = new NodeCommands(new RealDisk(), Console.Out, Console.Error)
+        return FipsMode.ExplainFailureAsync(() => Task.FromResult(Run([.. ProcessInput.Arguments(arguments)])));
+    }
+
+    // The plugin's flag is read before the command line is parsed, because the commands are built with their writers.
+    private static int Run(string[] arguments)
+    {
+        if (arguments is not ["archive", var command, EncryptedLog.Flag, var publicKey, .. var flags])
+            return Run(arguments, Console.Out, Console.Error);
+        using EncryptedLog? log = OpenLog(publicKey);
+        return log is null ? 1 : Run(["archive", command, .. flags], log, log);
+    }
+
+    private static int Run(string[] arguments, TextWriter output, TextWriter error) =>
+        new NodeCommands(new RealDisk(), output, error)
         {
             ProgramName = InvokedName.Own,
             BackupFormats = new BackupFormats(),
             ArchiveCommands = ArchiveCommands.All,
-        };
-        return FipsMode.ExplainFailureAsync(() => Task.FromResult(commands.Run(ProcessInput.Arguments(arguments))));
+        }.Run(arguments);
+
+    private static EncryptedLog? OpenLog(string publicKey)
+    {
+        try
+        {
+            return new EncryptedLog(Console.Out, publicKey);
+        }
+        catch (Exception fault) when (fault is FormatException or CryptographicException)
+        {
+            Console.Error.WriteLine("Error: the key for the output must be a P-256 public key in base64");
+            return null;
+        }
     }
 }

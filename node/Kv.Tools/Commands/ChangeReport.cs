@@ -80,13 +80,20 @@ internal sealed class ChangeReport(KeyHistory history, TextWriter error)
         _ => "lease-expired",
     };
 
+    // The default format separates its columns with a comma and a space.
+    private static Cell NameCell(ReadOnlySpan<byte> name)
+    {
+        string text = GoString.Escape(name);
+        return new Cell(text, text.Replace(", ", @"\x2c ", StringComparison.Ordinal));
+    }
+
     private Cell[] RowOf(KeyChange change)
     {
         Cell[] row =
         [
             new(ArchiveTime.ToText(change.Time)), new(change.Timeline), new(change.Revision),
-            new(GoString.Escape(Encoding.UTF8.GetBytes(change.User)), change.User is "" ? "-" : null),
-            new(WordOf(change.Operation)), new(GoString.Escape(change.Key.Span)), new(change.ValueBytes),
+            change.User is "" ? new("", "-") : NameCell(Encoding.UTF8.GetBytes(change.User)),
+            new(WordOf(change.Operation)), NameCell(change.Key.Span), new(change.ValueBytes),
             new(change.Revision - 1, $"--timeline={change.Timeline} --to-revision={change.Revision - 1}"),
         ];
         if (!history.KeepsValues)

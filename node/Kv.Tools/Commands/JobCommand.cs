@@ -78,6 +78,6 @@ internal sealed class JobCommand(TextWriter output, TextWriter error)
     private void WriteMessage(ParseResult parsed, string message)
     {
         if (parsed.GetValue(MessageFile) is { } path)
-            UserFile.WriteText(path, message);
+            UserFile.WriteText(path, error is EncryptedLog log ? log.Encrypt(message) : message);
     }
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using Kv.Operator.Api;
 using Kv.Operator.Resources.ToolPods;
@@ -49,6 +50,9 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
     public string Command => command;
 
     public ClusterView Cluster => cluster;
+
+    // The dry run of a restore prints only a moment. It needs no encryption, and so works with earlier images too.
+    private bool PrintsData => command != "restore";
 
     private string IdentitySecret { get; init; } = "";
 
@@ -101,10 +105,11 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
         _memoryBytes = most <= Quantities.AmountOf(container.Text("resources.limits.memory")) ? null : (long?)most;
     }
 
-    public JsonObject Build(string[] flags)
+    /// <param name="key">The key for which the Job encrypts its output; null for plain output.</param>
+    public JsonObject Build(string[] flags, ECDiffieHellman? key = null)
     {
         JsonObject pod = archiver["spec"]!.DeepClone().AsObject();
-        JsonNode container = ContainerOf(pod, flags);
+        JsonNode container = ContainerOf(pod, flags, key);
         string[] mounted = [.. container.Items("volumeMounts").Select(each => each.Text("name"))];
         pod["volumes"] = JsonPaths.CopyOf(pod.Items("volumes").Where(each => mounted.Contains(each.Text("name"))));
         (pod["containers"], pod["restartPolicy"]) = (new JsonArray(container), "Never");
@@ -140,7 +145,7 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
         };
     }
 
-    /// <summary>Runs the Job to its end. The Job is then deleted, because its log contains the names of keys.</summary>
+    /// <summary>Runs the Job to its end. The Job is then deleted, because its arguments can name a key.</summary>
     /// <param name="isComplete">Returns whether a log contains the whole result.</param>
     /// <returns>The Job's log, and the cause if the log is incomplete. The cause is null after a success.</returns>
     public async Task<(string Log, JobError? Failure)> RunAsync(string[] flags, Func<string, bool> isComplete)
@@ -161,13 +166,14 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
     /// Returns null if the pod was evicted or deleted.</summary>
     private async Task<(string Log, JobError? Failure)?> TryRunAsync(string[] flags, Func<string, bool> isComplete)
     {
-        string name = (await run.Kubectl.CreateAsync(Build(flags))).Name();
+        using ECDiffieHellman key = EncryptedLog.CreateKey();
+        string name = (await run.Kubectl.CreateAsync(Build(flags, PrintsData ? key : null))).Name();
         string? refusal;
         try
         {
             refusal = await WaitForPodAsync(name);
             if (refusal is null)
-                return await FinishAsync(name, isComplete);
+                return await FinishAsync(name, key, isComplete);
         }
         finally
         {
@@ -221,21 +227,30 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
         throw new PluginException($"the pod of job/{name} has not started within --wait-minutes");
     }
 
-    private async Task<(string Log, JobError? Failure)?> FinishAsync(string name, Func<string, bool> isComplete)
+    private async Task<(string Log, JobError? Failure)?> FinishAsync(
+        string name, ECDiffieHellman key, Func<string, bool> isComplete)
     {
         JsonNode? pod = await WaitForEndAsync(name);
         if (pod is null || WasTakenAway(pod))
             return null;
         string output = await run.Kubectl.RunAsync("logs", $"job/{name}", $"--container={Container}");
-        return (output, isComplete(output) ? null : ErrorOf(EndOf(pod), output));
+        if (output.Contains(EncryptedLog.Flag, StringComparison.Ordinal))
+        {
+            throw new PluginException(
+                $"the image of {cluster.Name} cannot encrypt the result of {command}, and viewers of the namespace " +
+                "could read it in the Job's log. Upgrade the cluster to release 11.0.0 or later");
+        }
+
+        output = EncryptedLog.Decrypt(output, key);
+        return (output, isComplete(output) ? null : ErrorOf(EndOf(pod), output, key));
     }
 
     /// <param name="ended">The state of the Job's container, which has the termination message.</param>
-    private JobError ErrorOf(JsonNode? ended, string log)
+    private JobError ErrorOf(JsonNode? ended, string log, ECDiffieHellman key)
     {
         if (ended.Text("reason") == "OOMKilled")
             return new JobError("it ran out of memory. Set a higher limit in spec.archive.resources");
-        JsonNode? message = UndoOutput.TryParse(ended.Text("message"));
+        JsonNode? message = UndoOutput.TryParse(EncryptedLog.Decrypt(ended.Text("message"), key));
         string error = message.At("error")?.Text() ?? new UndoOutput(log).OtherText;
         if (error == "")
             return new JobError($"it ended without a result ({ended.Text("reason")})");
@@ -290,7 +305,7 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
     private static JsonNode ArchiverIn(JsonNode? pod) =>
         pod.Items("containers").First(each => each.Text("name") == Container);
 
-    private JsonObject ContainerOf(JsonNode pod, string[] flags)
+    private JsonObject ContainerOf(JsonNode pod, string[] flags, ECDiffieHellman? key)
     {
         JsonObject container = ArchiverIn(pod).DeepClone().AsObject();
         IEnumerable<string> kept = container.Items("args").Skip(2).Select(each => each.Text())
@@ -298,8 +313,9 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
             .Select(flag => flag.StartsWith("--to=", StringComparison.Ordinal) ? $"--from={flag[5..]}" : flag);
 
         // Each $ is doubled, because Kubernetes expands $(NAME) in a container's arguments.
-        string[] arguments =
-            ["archive", command, .. kept, .. flags.Select(flag => flag.Replace("$", "$$", StringComparison.Ordinal))];
+        IEnumerable<string> escaped = flags.Select(flag => flag.Replace("$", "$$", StringComparison.Ordinal));
+        string[] encryption = key is null ? [] : [EncryptedLog.Flag, EncryptedLog.PublicKeyOf(key)];
+        string[] arguments = ["archive", command, .. encryption, .. kept, .. escaped];
         container["args"] = new JsonArray([.. arguments.Select(each => (JsonNode)each)]);
         container.Remove("ports");
         if (_memoryBytes is { } bytes)

@@ -6,6 +6,7 @@ using Kv.Plugin.Clusters;
 using Kv.Plugin.EarlierReleases;
 using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
+using Kv.Plugin.Screens;
 
 namespace Kv.Plugin.Commands;
 
@@ -68,7 +69,8 @@ internal sealed class CommandTree
             when (exception is PluginException or RpcException or IOException or UnauthorizedAccessException)
         {
             string cause = (exception as RpcException)?.Status.Detail ?? exception.Message;
-            await Console.Error.WriteLineAsync($"Error: {PromotableText.RemoveFrom(cause)}");
+            foreach (string line in $"Error: {PromotableText.RemoveFrom(cause)}".Split('\n'))
+                await Console.Error.WriteLineAsync(Screen.Clean(line));
             return 1;
         }
     }

@@ -33,8 +33,7 @@ internal static partial class LostWritesCommand
         ClusterView cluster = await run.Change.ReadAsync();
         ArchiveJob job = await ArchiveJob.PrepareAsync(run, "lost-writes", ArchiveOf(cluster));
 
-        // Only the JSON output includes the keys' values. The values pass through the pod's log, so the Job prints them
-        // only if the user asks for JSON.
+        // Only the JSON output includes the keys' values.
         string[] flags = [limit, $"--write-out={(run.Of(Json) ? "json" : "table")}", .. PointOf(run, cluster)];
         ArchiveListing listing =
             await ArchiveListing.ReadAsync(job, flags, run.Of(Json) ? ArchiveListing.IsJsonList : IsOfTable);

@@ -30,7 +30,8 @@ internal static class RestoreInPlace
     {
         JsonNode created = await BeginAsync(run.Change, from, newRevision);
         string entity = $"{ClusterView.Restores}/{created.Name()}";
-        string withdrawal = $"kubectl delete kvr {created.Name()} -n {created.Text("metadata.namespace")}";
+        string place = (run.Kubectl with { Namespace = created.Text("metadata.namespace") }).Place;
+        string withdrawal = $"kubectl delete kvr {created.Name()}{place}";
         if ((from[OriginField.Survivor] ?? from[OriginField.Standby]) is null)
             run.Screen.Line($"To withdraw the restore before the restored cluster serves, run {withdrawal}");
         JsonNode restore = await run.Change.FollowAsync(entity, HasEnded, RestoreField.Message);

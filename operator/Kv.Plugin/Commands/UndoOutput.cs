@@ -1,12 +1,10 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Kv.Plugin.EarlierReleases;
 using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Commands;
 
-/// <summary>Parses the log of a Job that ran <c>archive undo</c>. The log consists of lines of JSON. Images of earlier
-/// releases print text instead, which is first converted to the same JSON.</summary>
+/// <summary>Parses the log of a Job that ran <c>archive undo</c>. The log consists of lines of JSON.</summary>
 internal sealed class UndoOutput
 {
     /// <summary>The environment variable that makes <c>archive undo</c> print JSON lines if it is set to
@@ -18,7 +16,7 @@ internal sealed class UndoOutput
     public UndoOutput(string log)
     {
         string[] lines = log.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
-        JsonNode?[] parsed = [.. lines.Select(line => TryParse(line) ?? UndoText.ToJson(line, TryParse))];
+        JsonNode?[] parsed = [.. lines.Select(TryParse)];
         Point = parsed.Select(each => each.At("point")).OfType<JsonNode>().FirstOrDefault();
         Keys =
         [

@@ -28,6 +28,7 @@ internal sealed partial class Redaction(string image)
     /// addresses.</summary>
     public static string OfMetrics(string page) => string.Join('\n', page.Split('\n').Where(line =>
         !line.StartsWith("kv_node_prefix_", StringComparison.Ordinal)
+        && !line.StartsWith("kv_node_quota_", StringComparison.Ordinal)
         && !line.StartsWith("kv_node_caller_", StringComparison.Ordinal)));
 
     /// <summary>Redacts a member's log. Each JSON line keeps its numbers and booleans, and the texts of the fields that
@@ -105,7 +106,7 @@ internal sealed partial class Redaction(string image)
     private static partial Regex KeyArgument();
 
     /// <summary>Matches the login and the query within a URL, because both can contain credentials.</summary>
-    [GeneratedRegex(@"(?<=://)[^/\s@]+(?=@)|(?<=://[^\s?]+\?)\S+")]
+    [GeneratedRegex(@"(?<=://)[^/\s]+(?=@)|(?<=://[^\s?]+\?)\S+")]
     private static partial Regex UrlSecrets();
 
     [GeneratedRegex(@"\b(key|prefix|delet)", RegexOptions.IgnoreCase)]

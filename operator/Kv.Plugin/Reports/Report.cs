@@ -1,5 +1,6 @@
 using System.IO.Compression;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Kv.Operator.Api;
 using Kv.Plugin.Clusters;
 using Kv.Plugin.Fields;
@@ -10,7 +11,7 @@ namespace Kv.Plugin.Reports;
 
 /// <summary>Collects the objects, logs and metrics for a bug report into a zip file. The report reads no Secret, and
 /// never calls a member's client port.</summary>
-internal sealed class Report(Kubectl kubectl, ClusterView cluster, ZipArchive archive, Screen screen)
+internal sealed partial class Report(Kubectl kubectl, ClusterView cluster, ZipArchive archive, Screen screen)
 {
     private const string LogLines = "--tail=20000";
     private const string LogBytes = "--limit-bytes=20000000";
@@ -94,13 +95,20 @@ internal sealed class Report(Kubectl kubectl, ClusterView cluster, ZipArchive ar
             string log = await (kubectl with { Namespace = pod.Text("metadata.namespace") })
                 .RunAsync("logs", pod.Name(), LogLines, LogBytes);
             lines.AddRange(log.Split('\n').Select(MessageOf)
-                .Where(line => line.Contains($"{cluster.Namespace}/{cluster.Name} ", StringComparison.Ordinal)));
+                .Where(line => SubjectOf(line) == $"{cluster.Namespace}/{cluster.Name}"));
         }
 
         return pods.Length == 0
             ? throw new PluginException("no pod has the operator's label")
             : string.Join('\n', lines.Select(Redaction.OfText));
     }
+
+    /// <summary>Returns the NAMESPACE/NAME that a line of the operator's log is about. Only the first one counts,
+    /// because the rest of a line about another cluster may mention this one.</summary>
+    internal static string SubjectOf(string line) => ObjectKey().Match(line).Value;
+
+    [GeneratedRegex(@"(?<=^|\s)[-a-z0-9]+/[-a-z0-9.]+(?=[\s;]|$)")]
+    private static partial Regex ObjectKey();
 
     private static string MessageOf(string line) =>
         line is ['{', .., '}'] && JsonNode.Parse(line) is var entry

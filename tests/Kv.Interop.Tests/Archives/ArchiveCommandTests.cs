@@ -67,12 +67,14 @@ public sealed class ArchiveCommandTests : IDisposable
             string recipient = await CreateKeyAsync(_folder[name]);
             await using var archiver = new ArchiverProcess([endpoints, $"--to={Url}", $"--recipient={recipient}"]);
             await archiver.UntilAsync(status => $"{status["keys"]?.AsArray()[^1]!["recipients"]![0]}" == recipient);
-            await archiver.UntilAsync(await PutAsync(cluster, "m1", $"/{name}"));
+            await archiver.UntilAsync(await PutAsync(cluster, "m1", $"/{name}, x"));
         }
 
         ProgramRun listed = await RunAsync("history", "--prefix=/", "-w=json", $"--identity={_folder["new"]}");
 
-        Assert.Equal("/new", Assert.Single(Json(listed).EnumerateArray()).GetProperty("key").GetString());
+        Assert.Equal("/new, x", Assert.Single(Json(listed).EnumerateArray()).GetProperty("key").GetString());
+        ProgramRun columns = await RunAsync("history", "--prefix=/", $"--identity={_folder["new"]}");
+        Assert.Equal(@"/new\x2c x", columns.Output.Split(", ")[5]);
         Assert.Contains("were not searched", listed.Errors, StringComparison.Ordinal);
         MustFail(await RunAsync("history", "--prefix=/", $"--identity={_folder["old"]}"), "is not encrypted for");
     }

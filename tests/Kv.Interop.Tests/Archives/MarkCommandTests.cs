@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Text.Json;
 using Kv.Backup;
 using Kv.Backup.Cli;
@@ -59,6 +60,7 @@ public sealed class MarkCommandTests : IDisposable
         Assert.Contains("reaches the source's seal 0123abcd", lost.Errors, Ordinal);
         ProgramRun none = (await ArchiveAsync(["lost-writes", key, "--after-revision=4"])).MustSucceed();
         Assert.Contains("No writes are missing.", none.Errors, Ordinal);
+        await MustEncryptOutputAsync(key, lost);
     }
 
     [Fact]
@@ -142,4 +144,18 @@ public sealed class MarkCommandTests : IDisposable
 
     private Task<ProgramRun> ArchiveAsync(string[] words, Dictionary<string, string>? variables = null) =>
         ProgramRun.StartAsync(NodeProgram.Ours.File, ["archive", .. words, $"--from={Url}"], environment: variables);
+
+    private async Task MustEncryptOutputAsync(string identity, ProgramRun plain)
+    {
+        using ECDiffieHellman reader = EncryptedLog.CreateKey();
+        string[] command = ["lost-writes", EncryptedLog.Flag, EncryptedLog.PublicKeyOf(reader), identity];
+
+        ProgramRun listed = (await ArchiveAsync([.. command, "--write-out=json"])).MustSucceed();
+        await ArchiveAsync([.. command, "--limit=none", $"--message-file={_folder["message"]}"]);
+
+        string message = await File.ReadAllTextAsync(_folder["message"], Token);
+        Assert.All([listed.Output + listed.Errors, message], text => Assert.Matches(@"\Aencrypted:\S+$", text));
+        Assert.Contains(plain.Output, EncryptedLog.Decrypt(listed.Output, reader), Ordinal);
+        Assert.Contains("--limit", EncryptedLog.Decrypt(message, reader), Ordinal);
+    }
 }

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Kv.Plugin.Commands;
 using Kv.Plugin.Kube;
 using static System.StringComparison;
@@ -291,7 +292,8 @@ public sealed class EarlierArchiveTests : IDisposable
 
     private JsonNode ContainerOf(int job) => _kubectl.ReadJson($"job{job}").Items("spec.template.spec.containers")[0];
 
-    private string ArgumentsOf(int job) => string.Join(' ', ContainerOf(job).Items("args").Select(each => each.Text()));
+    private string ArgumentsOf(int job) => Regex.Replace(
+        string.Join(' ', ContainerOf(job).Items("args").Select(each => each.Text())), $@" {EncryptedLog.Flag} \S+", "");
 
     private JsonNode? VariableOf(int job, string name) =>
         Array.Find(ContainerOf(job).Items("env"), each => each.Text("name") == name);

@@ -51,30 +51,19 @@ public sealed class UndoTests : IDisposable
             """);
     }
 
-    [Theory]
-    [InlineData(
-        $$"""{"point":{{Point}}}""" + "\n" + """
-        {"action":"create","key":"/a"}
-        {"action":"update","key":"/b"}
-        {"comparedRevision":60000000000009,"written":false,"counts":{"create":1,"update":1}}
-        """,
-        """
-        {"action":"create","key":"/a"}
-        {"action":"conflict","key":"/b"}
-        {"comparedRevision":60000000000009,"written":true,"counts":{"create":1,"conflict":1}}
-        """)]
-    [InlineData(
-        $"""
-        # back to {Point}
-        create "/a"
-        update "/b"
-        # 1 create, 1 update. Nothing was written. To write it, add --apply=60000000000009
-        """,
-        "create \"/a\"\nconflict \"/b\"\n# done: 1 create, 1 conflict")]
-    public async Task The_keys_are_listed_once_from_json_and_from_the_text_of_an_earlier_image(string list, string done)
+    [Fact]
+    public async Task The_keys_are_listed_once()
     {
-        Finish(1, list);
-        Finish(2, done);
+        Finish(1, $$"""{"point":{{Point}}}""" + "\n" + """
+            {"action":"create","key":"/a"}
+            {"action":"update","key":"/b"}
+            {"comparedRevision":60000000000009,"written":false,"counts":{"create":1,"update":1}}
+            """);
+        Finish(2, """
+            {"action":"create","key":"/a"}
+            {"action":"conflict","key":"/b"}
+            {"comparedRevision":60000000000009,"written":true,"counts":{"create":1,"conflict":1}}
+            """);
 
         (int code, string output, _) = await UndoAsync();
 
@@ -93,6 +82,17 @@ public sealed class UndoTests : IDisposable
         Assert.Equal((3, "768Mi"), (code, ContainerOf(2).Text("resources.limits.memory")));
         Assert.Equal("--apply=60000000000009", ContainerOf(2).Items("args")[^1].Text());
         Assert.Equal("KV_UNDO_OUTPUT", ContainerOf(2).Items("env")[0].Text("name"));
+    }
+
+    [Fact]
+    public async Task An_image_that_cannot_encrypt_its_output_is_named_as_the_obstacle()
+    {
+        Finish(1, $"Error: unknown flag: {EncryptedLog.Flag}");
+
+        (int code, _, string error) = await UndoAsync();
+
+        Assert.Equal((1, EncryptedLog.Flag), (code, ContainerOf(1).Items("args")[2].Text()));
+        Assert.EndsWith("Upgrade the cluster to release 11.0.0 or later\n", error, Ordinal);
     }
 
     [Fact]
