@@ -83,8 +83,10 @@ members:
 config:
   # -- DNS domain of the Kubernetes cluster, used as the suffix of Service host names.
   clusterDomain: cluster.local
-  # -- CIDR ranges in which the operator may connect to an etcd cluster to adopt it. An empty list allows all addresses, and [none] allows none.
+  # -- CIDR ranges in which the operator may connect to an etcd cluster to adopt it. An empty list allows only the KvCluster's own namespace, and [none] allows nothing.
   adoptionRanges: []
+  # -- Let a KvCluster ask for privileged containers, host paths, host ports and the like. Any user who may create a KvCluster can then become root on a node.
+  allowHostAccess: false
   # -- Maximum number of clusters that are reconciled concurrently.
   workers: 32
   client:
@@ -107,7 +109,7 @@ config:
   healthPort: 8081
   # -- Port for /metrics and the status page.
   metricsPort: 8080
-  # -- Serve a status page for all clusters at / on the metrics port. Like /metrics, it has no authentication.
+  # -- Serve a status page for all clusters at / on the metrics port. It answers only through kubectl port-forward.
   statusPage: true
 
 # -- Extra command-line flags for kv-operator.

@@ -18,6 +18,9 @@ public sealed class KvAdoptionStatus : ApiModel
     [Description("Members that the operator does not manage, such as the original etcd members.")]
     public IList<KvForeignMemberStatus>? ForeignMembers { get; set; }
 
+    [Description("True if etcd must be in this namespace, unless the operator is given adoption ranges.")]
+    public bool? NamespaceOnly { get; set; }
+
     [Description(
         "Time when the adoption finished, with no original member left. After that, the operator no longer contacts " +
         "spec.bootstrap.fromEtcd.endpoints.")]

@@ -65,6 +65,9 @@ spec:
             {{- with .Values.config.adoptionRanges }}
             - --adoption-ranges={{ join "," . }}
             {{- end }}
+            {{- if .Values.config.allowHostAccess }}
+            - --allow-host-access=true
+            {{- end }}
             - --workers={{ .Values.config.workers }}
             - --qps={{ .Values.config.client.qps }}
             - --burst={{ .Values.config.client.burst }}

@@ -36,7 +36,7 @@ spec:
       {{- with .egress.apiServerCIDRs }}
       to:
         {{- range . }}
-        - ipBlock: { cidr: {{ . }} }
+        - ipBlock: { cidr: {{ quote . }} }
         {{- end }}
       {{- end }}
     # The members' client and metrics ports.

@@ -4,23 +4,42 @@ namespace Kv.Operator.Members;
 
 /// <summary>The IP networks in which the operator may connect to an etcd cluster that a KvCluster asks to adopt, that
 /// is, to take over while it runs.</summary>
-public sealed class AddressRanges
+public sealed class AddressRanges : IEquatable<AddressRanges>
 {
-    private readonly IPNetwork[] _networks;
+    private const string Advice =
+        "Ask the operator's administrator to add etcd's network to config.adoptionRanges in the operator's chart " +
+        "(--adoption-ranges).";
 
-    private AddressRanges(IPNetwork[] networks) => _networks = networks;
+    private readonly HashSet<IPNetwork> _networks;
+    private readonly string _title;
+
+    private AddressRanges(IEnumerable<IPNetwork> networks, string title = "the networks for adoptions") =>
+        (_networks, _title) = ([.. networks], title);
 
     /// <summary>Parses the value of the operator's flag --adoption-ranges.</summary>
     /// <param name="text">Comma-separated CIDR ranges, or <c>none</c> to allow no address.</param>
-    /// <returns>The parsed ranges. The result is null if the text is empty, which means that every address is
-    /// allowed.</returns>
+    /// <returns>The parsed ranges. The result is null if the text is empty, which means that each KvCluster is
+    /// limited to its own namespace.</returns>
     /// <exception cref="FormatException">A range is not in CIDR notation.</exception>
     public static AddressRanges? Parse(string text) => text.Trim() switch
     {
         "" => null,
         "none" => new AddressRanges([]),
-        _ => new AddressRanges([.. text.Split(',').Select(each => IPNetwork.Parse(each.Trim()))]),
+        _ => new AddressRanges(text.Split(',').Select(each => IPNetwork.Parse(each.Trim()))),
     };
+
+    /// <summary>Allows only the given addresses of a namespace's pods and Services.</summary>
+    public static AddressRanges OfNamespace(string name, IEnumerable<IPAddress> addresses) => new(
+        addresses.Select(each => new IPNetwork(each, each.GetAddressBytes().Length * 8)), $"the namespace {name}");
+
+    // Connections are cached by their endpoint, which includes its ranges.
+    public bool Equals(AddressRanges? other) => other?._title == _title && _networks.SetEquals(other._networks);
+
+    public override bool Equals(object? obj) => Equals(obj as AddressRanges);
+
+    public override int GetHashCode() => HashCode.Combine(_title, _networks.Count);
+
+    public string DescribeRefusal(string host) => $"{host} is outside {_title}. {Advice}";
 
     /// <summary>Resolves a host, and returns those of its addresses that are in the allowed networks. The caller must
     /// connect to these addresses and not to the name, because the name may resolve differently the next
@@ -36,9 +55,6 @@ public sealed class AddressRanges
             .. addresses.Select(each => each.IsIPv4MappedToIPv6 ? each.MapToIPv4() : each)
                 .Where(each => _networks.Any(network => network.Contains(each))),
         ];
-        return allowed.Length > 0
-            ? allowed
-            : throw new UnauthorizedAccessException(
-                $"{host} is outside the operator's --adoption-ranges. Ask the operator's administrator to allow it.");
+        return allowed.Length > 0 ? allowed : throw new UnauthorizedAccessException(DescribeRefusal(host));
     }
 }

@@ -18,7 +18,7 @@ public sealed class NetworkTests : IDisposable
         IReadOnlyList<JsonObject> rendered = await _helm.RenderAsync(
             ChartFiles.Operator, "--set", "networkPolicy.enabled=true,networkPolicy.egress.enabled=true",
             "--set-json", """networkPolicy.metricsFrom=[{"podSelector":{"matchLabels":{"app":"prometheus"}}}]""",
-            "--set", "networkPolicy.egress.apiServerCIDRs={10.0.0.1/32}");
+            "--set", "networkPolicy.egress.apiServerCIDRs={10.0.0.1/32,::/0}");
         JsonObject policy = One(rendered, "NetworkPolicy");
         JsonObject[] ingress = [.. policy.Items("spec", "ingress")];
         JsonObject[] egress = [.. policy.Items("spec", "egress")];
@@ -30,7 +30,7 @@ public sealed class NetworkTests : IDisposable
             rule.Items("from").FirstOrDefault().Text("podSelector", "matchLabels", "app")));
         Assert.Equal([53, 53, 5353, 5353], Ports(egress[0]));
         Assert.Equal([443, 6443], Ports(egress[1]));
-        Assert.Equal("10.0.0.1/32", egress[1].Items("to").Single().Text("ipBlock", "cidr"));
+        Assert.Equal(["10.0.0.1/32", "::/0"], egress[1].Items("to").Select(each => each.Text("ipBlock", "cidr")));
         Assert.Equal([ClusterLayout.ClientPort, ClusterLayout.MetricsPort], Ports(egress[2]));
         JsonObject members = egress[2].Items("to").Single();
         Assert.Empty(members.Map("namespaceSelector")!); // matches all namespaces

@@ -19,7 +19,8 @@ namespace Kv.Operator.Tests.Members;
 public sealed class AdoptionRangeTests
 {
     [Theory]
-    [InlineData("", "http://127.0.0.1", true)]
+    [InlineData("", "http://127.0.0.1", false)]
+    [InlineData("0.0.0.0/0, ::/0", "http://127.0.0.1", true)]
     [InlineData("127.9.0.0/16, 127.0.0.1/32", "http://localhost", true)]
     [InlineData("none", "http://127.0.0.1", false)]
     [InlineData("127.9.0.0/16", "https://127.0.0.1", false)]

@@ -101,6 +101,10 @@ public sealed class Harness : IDisposable
     /// <summary>If set, each pass also runs the controller of standbys and seals.</summary>
     internal SimulatedSite? Site { get; set; }
 
+    /// <summary>The settings of the operator from its next start on. The simulated etcd has no pods, so by default it
+    /// can be adopted anywhere.</summary>
+    public OperatorDefaults Defaults { get; set; } = new() { AdoptionRanges = AddressRanges.Parse("0.0.0.0/0") };
+
     public int Deaths { get; private set; }
 
     public V1KvCluster? Cluster => Api.All<V1KvCluster>().SingleOrDefault();
@@ -313,7 +317,7 @@ public sealed class Harness : IDisposable
         Members,
         new CertificateManager(Api, Clock),
         new Listener(Events),
-        new OperatorDefaults(),
+        Defaults,
         Clock)
     {
         Times = _times,

@@ -35,6 +35,19 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
         if (!wantsAdoption || record.AdoptedAt is not null)
             return null;
 
+        bool isLimited = await OwnNamespace.IsLimitAsync(client, layout, record, cancellationToken);
+        SourceObservation found = await QueryAsync(layout, record, ours, isLimited, cancellationToken);
+        return found with { Observed = found.Observed with { IsNamespaceOnly = isLimited } };
+    }
+
+    /// <param name="isLimited">Whether the etcd cluster must be in the KvCluster's namespace.</param>
+    private async Task<SourceObservation> QueryAsync(
+        ClusterLayout layout,
+        ClusterRecord record,
+        IReadOnlyList<MemberReport> ours,
+        bool isLimited,
+        CancellationToken cancellationToken)
+    {
         // If the operator's own members list no other members, all original etcd members have left, and there is no
         // etcd to query.
         MemberListItem[]? originals = OriginalMembersIn(layout, record.ClusterId, ours);
@@ -46,9 +59,11 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
         if (problem is not null)
             return new SourceObservation(Summarize(0, [(BlockReason.EtcdUntrusted, problem)]), [], []);
 
+        OwnNamespace? space = isLimited ? await OwnNamespace.ReadAsync(client, layout, cancellationToken) : null;
+        AddressRanges? ranges = space?.Ranges ?? layout.Defaults.AdoptionRanges;
+
         // The endpoints in the spec are queried first, because they supply the cluster ID and the member list if those
         // are not known yet.
-        AddressRanges? ranges = layout.Defaults.AdoptionRanges;
         QueryResult[] configured = await AskAsync(spec.Endpoints, trust, ranges, cancellationToken);
         MemberReport[] configuredReports = [.. configured.Select(each => each.Report).OfType<MemberReport>()];
         ulong clusterId = record.ClusterId != 0
@@ -70,6 +85,8 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
         bool wasDenied = all.Any(each => each.Problem is { IsDenied: true });
         string? loginAdvice = wasDenied ? access.OnDeniedBySource(layout) : null;
         List<(BlockReason, string)> found = await AdoptionOwners.FindAsync(client, listed, cancellationToken);
+        if (space is not null)
+            found.AddRange(await space.CheckPeersAsync(listed, cancellationToken));
         found.AddRange(FindProblems(clusterId, record.ClusterId, configured, reachable, loginAdvice));
         found.AddRange(FindPeerSchemeProblems(layout, listed));
         if (record.ClusterId == 0)
@@ -251,7 +268,8 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
 
     private Task<QueryResult[]> AskAsync(
         IEnumerable<string> urls, TlsCredentials? trust, AddressRanges? ranges, CancellationToken cancellationToken) =>
-        Task.WhenAll(urls.Select(url => AskAsync(new Uri(url), trust, ranges, cancellationToken)));
+        Task.WhenAll(
+            urls.Select(url => AskAsync(new Uri(UrlLogins.RemoveFrom(url)), trust, ranges, cancellationToken)));
 
     /// <summary>Asks one endpoint of the etcd cluster that the operator is taking over for its status and its member
     /// list. A failed call is returned in the result, and not thrown.</summary>

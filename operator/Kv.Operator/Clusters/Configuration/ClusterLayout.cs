@@ -21,7 +21,8 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
     /// <summary>The spec that the operator acts on. This is normally the KvCluster's own spec. While the operator
     /// refuses that spec as invalid, the members' settings in it are replaced by the last valid ones.</summary>
     public KvClusterSpec Spec { get; init; } =
-        (cluster.Status?.Settings?.Refused == true ? MemberSettings.WithLastValid(cluster) : null) ?? cluster.Spec;
+        (cluster.Status?.Settings?.Refused == true ? MemberSettings.WithLastValid(cluster) : null) ??
+        TenantLimits.AllowedSpecOf(cluster, defaults);
 
     /// <summary>The image in the members' pods.</summary>
     public string MemberImage

@@ -30,8 +30,12 @@ public sealed record OperatorDefaults
     /// to localhost. Use <c>$(POD_IP)</c> if pods share a network namespace.</summary>
     public string MemberAddress { get; init; } = "0.0.0.0";
 
-    /// <summary>The networks in which etcd clusters can be adopted; null allows all.</summary>
+    /// <summary>The networks in which etcd clusters can be adopted. If this is null, a KvCluster can adopt only an etcd
+    /// in its own namespace.</summary>
     public AddressRanges? AdoptionRanges { get; init; }
+
+    /// <summary>Whether a spec may ask for <see cref="HostAccess"/>.</summary>
+    public bool AllowsHostAccess { get; init; }
 
     /// <summary>A hash of the API server's CA, which distinguishes the Kubernetes cluster that the operator runs in
     /// from other Kubernetes clusters.</summary>

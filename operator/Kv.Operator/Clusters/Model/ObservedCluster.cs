@@ -163,6 +163,9 @@ public sealed record ObservedSource(ulong ClusterId)
     /// <summary>The problems that block the adoption, with one message for each. <see cref="Problem"/> joins these
     /// messages into one text.</summary>
     public IReadOnlyList<string> Problems { get; init; } = [];
+
+    /// <summary>Whether the etcd cluster must be in the KvCluster's namespace.</summary>
+    public bool IsNamespaceOnly { get; init; }
 }
 
 public enum AlarmKind

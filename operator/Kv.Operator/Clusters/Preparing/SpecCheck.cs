@@ -23,13 +23,40 @@ internal sealed class SpecCheck(IKubernetesClient client, OperatorDefaults defau
     {
         var layout = new ClusterLayout(cluster, defaults) { Spec = cluster.Spec };
         DesiredCluster desired = DesiredStateReader.Read(layout, times);
-        string? problem = desired.Problem ?? await TryPodAsync(layout, desired, cancellationToken);
-        if (problem is null || MemberSettings.WithLastValid(cluster) is not { } valid)
+        string? forbidden = await FindForbiddenAsync(cluster, cancellationToken);
+        string? problem = desired.Problem ?? forbidden ?? await TryPodAsync(layout, desired, cancellationToken);
+        if (problem is null)
+            return (layout, desired);
+        if (forbidden is not null)
+        {
+            layout = new ClusterLayout(cluster, defaults);
+            desired = DesiredStateReader.Read(layout, times) with { Problem = problem };
+        }
+
+        if (MemberSettings.WithLastValid(cluster) is not { } valid)
             return (layout, desired);
         var earlier = new ClusterLayout(cluster, defaults) { Spec = valid };
         return DesiredStateReader.Read(earlier, times) is { Problem: null } kept
             ? (earlier, kept with { Refusal = $"{problem.TrimEnd('.')}. The members keep the last valid settings." })
             : (layout, desired);
+    }
+
+    /// <summary>Returns the message for a setting that only a cluster which already has it may keep: access to the
+    /// host, or a login in an endpoint. Returns null if the spec has none, or may keep them.</summary>
+    private async Task<string?> FindForbiddenAsync(V1KvCluster cluster, CancellationToken cancellationToken)
+    {
+        string[] refused = TenantLimits.FindRefused(cluster, defaults);
+        bool hasNewLogin = EndpointLogins.In(cluster.Spec).Any() && !StoredValidity.IsAccepted(cluster);
+        if (refused.Length == 0 && !hasNewLogin)
+            return null;
+
+        // A cluster that no pass has recorded is either new, and has no pods, or has lost its status.
+        IReadOnlyList<V1Pod> pods = cluster.Status?.ObservedGeneration is null
+            ? await new LiveObjects(client).PodsOfAsync(cluster.Namespace(), cluster.Name(), cancellationToken)
+            : [];
+        if (TenantLimits.AreRunning(refused, cluster, pods))
+            return null;
+        return refused.Length > 0 ? TenantLimits.Describe(refused) : EndpointLogins.Problem;
     }
 
     /// <summary>Asks the API server in a dry run whether it accepts a member's pod, if the spec has pod settings (a

@@ -28,6 +28,7 @@ internal static class AdoptionReport
         {
             Phase = PhaseOf(context),
             Obstacles = context.Observed.Source is { Problems: [_, ..] all } ? [.. all] : null,
+            NamespaceOnly = context.Observed.Source is { IsNamespaceOnly: true } ? true : before?.NamespaceOnly,
             AdoptedAt = context.Observed.Record.AdoptedAt?.UtcDateTime,
             ForeignMembers = context.IsAdopting && !isListed
                 ? before?.ForeignMembers

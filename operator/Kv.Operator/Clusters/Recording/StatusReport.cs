@@ -108,15 +108,21 @@ public static class StatusReport
 
     /// <summary>Builds status.settings, to which the operator can return if a later spec is invalid or fails. It keeps
     /// the last valid settings, and the settings behind each pod template (the hash of a member's pod) in use. Returns
-    /// null if the cluster has not formed, or if no valid spec is known.</summary>
-    private static KvSettingsStatus? SettingsOf(ClusterLayout layout, PlanContext context) =>
-        context.Observed.Templates.Count == 0 ? null : new KvSettingsStatus
+    /// null if no valid spec is known, or if the cluster has not formed. A standby with access to the host gets the
+    /// last valid settings nonetheless, because they let it keep that access when another field changes.</summary>
+    private static KvSettingsStatus? SettingsOf(ClusterLayout layout, PlanContext context)
+    {
+        bool hasTemplates = context.Observed.Templates.Count > 0;
+        bool keepsHostAccess = context.Desired.Problem is null && !hasTemplates && layout.IsStandby &&
+            HostAccess.Of(layout.Spec).Length > 0;
+        return !hasTemplates && !keepsHostAccess ? null : new KvSettingsStatus
         {
             ObservedGeneration = layout.Cluster.Generation(),
             LastValid = MemberSettings.CheckedPartOf(layout.Spec),
             Refused = context.Desired.Refusal is null ? null : true,
-            Templates = PodTemplates.Write(context),
+            Templates = hasTemplates ? PodTemplates.Write(context) : null,
         };
+    }
 
     /// <summary>Returns how far the cluster's revision is ahead of the time-based revision at which a restore would
     /// start now; null if it is not ahead.</summary>

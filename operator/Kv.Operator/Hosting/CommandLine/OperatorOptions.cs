@@ -79,7 +79,7 @@ public sealed record OperatorOptions
             (options, text) => options with { HealthAddress = IPEndPoint.Parse(text) }),
         ("metrics-address", "Listen address for /metrics (default: 0.0.0.0:8080).",
             (options, text) => options with { MetricsAddress = IPEndPoint.Parse(text) }),
-        ("status-page", "Serve the status page at / on the metrics address (default: true).",
+        ("status-page", "Serve the status page at / on the metrics port, to port forwards only (default: true).",
             (options, text) => options with { HasStatusPage = bool.Parse(text) }),
         ("leader-elect", "Use leader election, so that only one replica is active (default: true).",
             (options, text) => options with { ElectsLeader = bool.Parse(text) }),
@@ -114,10 +114,15 @@ public sealed record OperatorOptions
             (options, text) => options with { Defaults = options.Defaults with { DefaultVersion = text } }),
         ("cluster-domain", "DNS domain of the Kubernetes cluster (default: cluster.local).",
             (options, text) => options with { Defaults = options.Defaults with { ClusterDomain = text } }),
-        ("adoption-ranges", "Comma-separated CIDR ranges in which etcd can be adopted, or none (default: all).",
+        ("adoption-ranges", "Comma-separated CIDR ranges for adopting etcd, or none (default: the same namespace).",
             (options, text) => options with
             {
                 Defaults = options.Defaults with { AdoptionRanges = AddressRanges.Parse(text) },
+            }),
+        ("allow-host-access", "Let clusters have privileged containers, host paths and host ports (default: false).",
+            (options, text) => options with
+            {
+                Defaults = options.Defaults with { AllowsHostAccess = bool.Parse(text) },
             }),
         ("member-address", "Address that members listen on; a change restarts them one by one (default: 0.0.0.0).",
             (options, text) => options with { Defaults = options.Defaults with { MemberAddress = text } }),
