@@ -138,6 +138,7 @@ write_tarball() { # ARCHITECTURE
     ln -s kv-node "$files/$name/etcdctl"
     ln -s kv-node "$files/$name/etcdutl"
     chmod -R u+rwX,go=rX "$files/$name"
+    chmod go= "$files/$name/systemd"/*.env # these files are for passwords, and a copy keeps the mode
     write_tar "$files" "$name" | gzip -n > "$draft/$name.tar.gz"
 }
 

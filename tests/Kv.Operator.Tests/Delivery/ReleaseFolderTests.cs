@@ -64,6 +64,7 @@ public sealed class ReleaseFolderTests(BuiltRelease release) : IClassFixture<Bui
             .. DocCommand.All.Where(each => each.Document == Page).Select(each =>
                 each.Text == "kubectl create namespace prod" ? $"{each.Text}\n{Restricted}" : each.Text),
             "kubectl kv ctl demo -n prod put /config/a kept",
+            $"kubectl kv ctl demo -n prod put {Outsider.Key} {Outsider.Value}",
             "kubectl wait -n prod --for=condition=ArchiveReady kvc/demo --timeout=3m",
             "before=$(kubectl kv ctl demo -n prod put /other b -w json | jq .header.revision)",
             "kubectl kv ctl demo -n prod del --prefix /config/",
@@ -84,6 +85,7 @@ public sealed class ReleaseFolderTests(BuiltRelease release) : IClassFixture<Bui
         Assert.Contains("/config/a\nkept\n", output, Ordinal);
         Assert.Contains($"replicas=1 {RealCluster.Gateway}:5000/kvoperator/kv-node:", output, Ordinal);
         Assert.Contains(".db.zst.age</Key>", await _store.ListAsync(), Ordinal);
+        await new Outsider(new Kubectl(RealCluster.Kubeconfig, _home["cache"])).MustLearnNothingAsync("prod");
         await MustSurviveDisasterAsync();
     }
 
@@ -132,6 +134,7 @@ public sealed class ReleaseFolderTests(BuiltRelease release) : IClassFixture<Bui
         string[] commands =
         [
             "systemd-analyze verify /opt/kv/systemd/*.service",
+            "test $(stat -c %a /opt/kv/systemd/*.env | sort -u) = 600",
             """
             for n in 1 2 3; do
               start kv-node "/_URLS=/s/127.0.0.1/127.0.0.$n/; s/NAME=m1/NAME=m$n/; s|kv/data|m$n/data|"

@@ -30,6 +30,8 @@ public sealed class ReadmeTests : IAsyncLifetime
 
     private readonly TempDirectory _folder = new();
 
+    private Outsider Outsider => new(new Kubectl(RealCluster.Kubeconfig, _folder["cache"]));
+
     [RealFact]
     public async Task The_documented_commands_install_use_and_uninstall_a_cluster()
     {
@@ -48,6 +50,12 @@ public sealed class ReadmeTests : IAsyncLifetime
             Documented("etcdctl --endpoints=https://localhost:2379 get")), Ordinal);
         await MustRequireCertificateAsync();
         await MustConfineOperatorAsync();
+        await ForwardAsync(
+            "service/store 2379",
+            Documented("source docs/examples/use-secret.sh store-user"),
+            "fetch --cacert $ETCDCTL_CACERT --cert $ETCDCTL_CERT --key $ETCDCTL_KEY https://localhost:2379/health",
+            $"etcdctl --endpoints=https://localhost:2379 put {Outsider.Key} {Outsider.Value}");
+        Assert.Matches(@"answered 403 http://\S+:8080/\n", await Outsider.MustLearnNothingAsync("default"));
         Assert.Contains(
             "etcd_server_has_leader 1", await ForwardAsync("pod/", "fetch localhost:2381/metrics"), Ordinal);
         string pages = await ForwardAsync("--namespace kv-operator", "fetch localhost:8080/ localhost:8080/metrics");
@@ -75,6 +83,46 @@ public sealed class ReadmeTests : IAsyncLifetime
         Assert.Equal(
             "data-store-0 data-store-1 data-store-2 data-store-3",
             await RunAsync("kubectl get pvc -o 'jsonpath={.items[*].metadata.name}'"));
+    }
+
+    [RealFact]
+    [OutsideGate("The test of the documented commands lets the same outsider try the cluster of the chart.")]
+    public async Task A_cluster_with_only_a_name_tells_another_namespace_nothing()
+    {
+        const string Manifests = """
+            apiVersion: kvoperator.io/v1
+            kind: KvCluster
+            metadata: { name: bare }
+            ---
+            apiVersion: v1
+            kind: PersistentVolumeClaim
+            metadata: { name: backups }
+            spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Gi } } }
+            ---
+            apiVersion: kvoperator.io/v1
+            kind: KvCluster
+            metadata: { name: archived }
+            spec:
+              replicas: 1
+              prefixQuotas: [{ prefix: /canary-key/, size: 1Mi }]
+              archive: { destination: { persistentVolumeClaim: { claimName: backups } }, verifyEvery: never }
+            """;
+        await File.WriteAllTextAsync(_folder["clusters.yaml"], Manifests);
+        await RunAsync(
+            Documented("helm install kv-operator "),
+            "kubectl apply -f $HOME/clusters.yaml",
+            "kubectl wait --for=condition=Ready kvc/bare kvc/archived --timeout=4m",
+            "kubectl wait --for=condition=ArchiveReady kvc/archived --timeout=2m",
+            "kubectl get secret bare-user-tls archived-user-tls",
+            $"kubectl exec bare-0 -- etcdctl put {Outsider.Key} {Outsider.Value}",
+            $"kubectl exec archived-0 -- etcdctl put {Outsider.Key} {Outsider.Value}");
+
+        string answers = await Outsider.MustLearnNothingAsync("default");
+
+        Assert.DoesNotMatch(@"answered 200 \S+:2379/", answers);
+        Assert.All(
+            ["kv_node_prefix_keys{", "kv_node_quota_bytes{", "kv_archive_failing", "kvcluster=\"bare\""],
+            (string figure) => Assert.Contains(figure, answers, Ordinal));
     }
 
     public async ValueTask InitializeAsync() => await RemoveInstallationAsync();
