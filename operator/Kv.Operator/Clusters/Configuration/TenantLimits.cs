@@ -29,10 +29,10 @@ internal static class TenantLimits
     public static KvClusterSpec AllowedSpecOf(V1KvCluster cluster, OperatorDefaults defaults)
     {
         if (FindRefused(cluster, defaults).Length == 0)
-            return cluster.Spec;
+            return SecuritySettings.SpecOf(cluster);
         if (MemberSettings.WithLastValid(cluster) is { } valid)
             return valid;
-        KvClusterSpec spec = KubernetesJson.Clone(cluster.Spec);
+        KvClusterSpec spec = KubernetesJson.Clone(SecuritySettings.SpecOf(cluster));
         (spec.Pod, spec.PodMetadata) = (null, null);
         return spec;
     }

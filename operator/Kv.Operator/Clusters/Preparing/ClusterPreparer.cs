@@ -25,6 +25,7 @@ internal sealed class ClusterPreparer(
     OperatorDefaults defaults,
     TimeProvider clock)
 {
+    private readonly SecurityRecall _security = new(client, defaults);
     private readonly SpecCheck _spec = new(client, defaults);
     private readonly ClaimKeeper _claims = new(client);
     private readonly AuthorityKeeper _authority = new(client, cached);
@@ -50,6 +51,7 @@ internal sealed class ClusterPreparer(
         if (!needsFinalizer)
             cluster = await DropFinalizerAsync(cluster, token);
         cluster = await DiscardRestoredStatusAsync(cluster, token);
+        cluster = await _security.RecallAsync(objects, cluster, token);
 
         (ClusterLayout layout, DesiredCluster desired) = await _spec.ReadAsync(cluster, times, token);
         DateTimeOffset? nextWindow =
@@ -121,7 +123,8 @@ internal sealed class ClusterPreparer(
         await _authority.KeepAsync(layout, state, token);
 
         ClusterCertificates? certificates = null;
-        async Task KeepCertificatesAsync() => certificates = await trust.PrepareAsync(layout, mayChange: true, token);
+        async Task KeepCertificatesAsync() =>
+            certificates = await trust.PrepareAsync(layout, mayChange: true, state.OldCertificates.EndedWait, token);
         ClusterAction? certificateProblem =
             await FindProblemAsync(layout, desired, () => RunWithAdoptionAsync(layout, KeepCertificatesAsync, token));
 
@@ -142,7 +145,8 @@ internal sealed class ClusterPreparer(
         ClusterLayout layout, DesiredCluster desired, CancellationToken token)
     {
         ClusterCertificates? certificates = null;
-        async Task ReadAsync() => certificates = await trust.PrepareAsync(layout, mayChange: false, token);
+        async Task ReadAsync() =>
+            certificates = await trust.PrepareAsync(layout, mayChange: false, endedWait: null, token);
         await FindProblemAsync(layout, desired, ReadAsync);
         return certificates;
     }
