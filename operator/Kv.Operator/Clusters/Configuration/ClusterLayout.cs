@@ -26,7 +26,7 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
     /// replaced by the last valid ones.</summary>
     public KvClusterSpec Spec { get; init; } =
         (cluster.Status?.Settings?.Refused == true ? MemberSettings.WithLastValid(cluster) : null) ??
-        SecuritySettings.SpecOf(cluster);
+        TenantLimits.AllowedSpecOf(cluster, defaults);
 
     /// <summary>The image in the members' pods.</summary>
     public string MemberImage
