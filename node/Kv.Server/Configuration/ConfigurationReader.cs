@@ -79,7 +79,11 @@ public static class ConfigurationReader
         var configuration = SettingsBinder.Bind(settings);
         configuration = configuration with
         {
-            Bootstrap = configuration.Bootstrap with { MinRevision = ReadMinRevision(settings, sources) },
+            Bootstrap = configuration.Bootstrap with
+            {
+                MinRevision = ReadMinimum(RestoredRevision.ReadMin, settings, sources),
+                MinAuthRevision = ReadMinimum(RestoredAuthRevision.ReadMin, settings, sources),
+            },
             Auth = configuration.Auth with { Jwt = TokenRules.Read(settings, sources.ReadBytes) },
             Log = configuration.Log with { Program = sources.Program },
             Telemetry = TelemetryBinder.Bind(settings, sources.Environment),
@@ -102,11 +106,12 @@ public static class ConfigurationReader
             ? Spelling.Nearest(first, ProductText.Commands.Select(command => command.Name))
             : null;
 
-    private static long ReadMinRevision(Settings settings, ConfigurationSources sources)
+    private static long ReadMinimum(
+        Func<Func<string, string?>, long> read, Settings settings, ConfigurationSources sources)
     {
         try
         {
-            return RestoredRevision.ReadMin(name => sources.Environment.GetValueOrDefault(name));
+            return read(name => sources.Environment.GetValueOrDefault(name));
         }
         catch (CommandFailedException fault)
         {

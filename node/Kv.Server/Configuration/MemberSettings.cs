@@ -58,6 +58,9 @@ public sealed record BootstrapSettings
 
     /// <summary>The revision that a forced new cluster has at least; 0 if there is no minimum.</summary>
     public long MinRevision { get; init; }
+
+    /// <summary>The minimum auth revision, which applies when <see cref="MinRevision"/> raises the revision.</summary>
+    public long MinAuthRevision { get; init; }
 }
 
 public sealed record TimingSettings

@@ -168,6 +168,7 @@ internal sealed class OpenedMember : IDisposable
         var restore = new ForcedRestore(disk, files, PeerUrlsOf(configuration))
         {
             CheckV2Keys = keys => new V2KeysGuard(bootstrap.DropsV2Keys).RequireNone(keys, files.Root),
+            MinAuthRevision = bootstrap.MinAuthRevision,
         };
         if (!restore.Run(bootstrap.MinRevision))
             return false;

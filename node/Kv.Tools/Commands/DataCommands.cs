@@ -151,6 +151,7 @@ internal sealed class DataCommands(
         var detach = new DirectoryDetach(OwnerKeepingDisk.For(disk, files.Root), files, self)
         {
             MinRevision = RestoredRevision.ReadMin(variables),
+            MinAuthRevision = RestoredAuthRevision.ReadMin(variables),
             Root = RootLogin.Read(variables),
         };
         string cluster = MemberIds.ToText(detach.ClusterId);

@@ -62,6 +62,7 @@ internal sealed class MemberOptions(Func<string, string?> variables)
         {
             Root = RootLogin.Read(variables),
             MinRevision = RestoredRevision.ReadMin(variables),
+            MinAuthRevision = RestoredAuthRevision.ReadMin(variables),
             Name = self,
             Members = RestoreOptions.ReadMembers(
                 parsed.GetRequiredValue(_members), self, parsed.GetRequiredValue(_urls)),

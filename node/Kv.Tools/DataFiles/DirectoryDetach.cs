@@ -31,6 +31,9 @@ internal sealed class DirectoryDetach(IDisk disk, MemberFiles files, ClusterMemb
     /// <summary>A lower revision is raised to this one.</summary>
     public long MinRevision { get; init; }
 
+    /// <summary>A lower auth revision is raised to this one.</summary>
+    public long MinAuthRevision { get; init; }
+
     public RootLogin? Root { get; init; }
 
     private OfflineStore Database => new(disk, files, Pages);
@@ -57,6 +60,8 @@ internal sealed class DirectoryDetach(IDisk disk, MemberFiles files, ClusterMemb
             Database.RaiseRevision(MinRevision);
         if (Root is not null)
             Database.AddRoot(Root, ClusterId);
+        if (MinAuthRevision > 0)
+            Database.RaiseAuthRevision(MinAuthRevision);
         Replace();
         _steps.Finish();
         return true;

@@ -15,7 +15,7 @@ namespace Kv.Tools.DataFiles;
 /// 1  append forced membership changes, and commit the whole WAL
 /// 2  apply it, and make this member the only one
 /// 3  record a snapshot at the last entry
-/// 4  raise the revision
+/// 4  raise the auth revision, and then the revision
 /// </code>
 /// All steps can be repeated, and the raised revision shows that they are done. Unlike a detach, this keeps the WAL.
 /// An archiver reads the rest of the old history there, and ends its timeline at the first forced change.</summary>
@@ -26,6 +26,9 @@ public sealed class ForcedRestore(IDisk disk, MemberFiles files, IReadOnlyList<s
     public LogOptions Log { get; init; } = new();
 
     public PageFileOptions Pages { get; init; } = new();
+
+    /// <summary>A lower auth revision is raised to this one, together with the revision.</summary>
+    public long MinAuthRevision { get; init; }
 
     /// <summary>Called with the etcd v2 keys before anything is changed. It may throw to keep them from being
     /// dropped.</summary>
@@ -52,6 +55,8 @@ public sealed class ForcedRestore(IDisk disk, MemberFiles files, IReadOnlyList<s
             MakeAlone(store, data);
         }
 
+        if (MinAuthRevision > 0)
+            database.RaiseAuthRevision(MinAuthRevision);
         database.RaiseRevision(minRevision);
         return true;
     }

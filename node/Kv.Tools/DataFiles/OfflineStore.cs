@@ -70,6 +70,10 @@ internal sealed class OfflineStore(IDisk disk, MemberFiles files, PageFileOption
             RestoredRevision.Raise(write, revision);
     });
 
+    /// <summary>Does nothing if the auth revision is already that high. The database must be closed.</summary>
+    public void RaiseAuthRevision(long revision) =>
+        Rewrite((file, write) => RestoredAuthRevision.Raise(file, write, revision));
+
     /// <summary>The database must be closed.</summary>
     public void AddRoot(RootLogin root, ulong clusterId) =>
         Rewrite((file, write) => root.AddTo(file, write, clusterId));

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Text.Json.Nodes;
 using Authpb;
 using Kv.Backup;
@@ -62,6 +63,30 @@ public sealed class MinRevisionTests
     }
 
     [Theory]
+    [InlineData("60000000000000", true)]
+    [InlineData("2", false)]
+    [InlineData("", false)]
+    public void A_restore_and_a_detach_raise_the_auth_revision_to_its_minimum(string min, bool isRaised)
+    {
+        using TempDirectory folder = Fixture.Unpack("3.7.1-auth");
+        string data = folder["m1.etcd"];
+        string[] detach =
+        [
+            "data", "detach", $"--data-dir={data}", "--name=copy",
+            "--initial-advertise-peer-urls=http://localhost:2380",
+        ];
+        Assert.Equal(0, Run([.. detach, "--initial-cluster-token=first"]).Exit);
+        ulong expected = isRaised ? 60_000_000_000_000 : AuthRevisionOf(data);
+        _variables[RestoredAuthRevision.MinVariable] = min;
+
+        string database = Path.Combine(data, "member/snap/db");
+        Assert.Equal(0, Run("snapshot", "restore", database, "--skip-hash-check", $"--data-dir={folder["d"]}").Exit);
+        Assert.Equal(0, Run([.. detach, "--initial-cluster-token=second"]).Exit);
+
+        Assert.Equal((expected, expected), (AuthRevisionOf(folder["d"]), AuthRevisionOf(data)));
+    }
+
+    [Theory]
     [InlineData("6e13")]
     [InlineData("-1")]
     [InlineData("9223372036854775807")]
@@ -79,9 +104,16 @@ public sealed class MinRevisionTests
     public void The_server_reads_the_minimum()
     {
         _variables[RestoredRevision.MinVariable] = "42";
+        _variables[RestoredAuthRevision.MinVariable] = "43";
 
-        Assert.Equal(42, Assert.IsType<ConfigurationOutcome.Start>(Configure()).Configuration.Bootstrap.MinRevision);
+        var bootstrap = Assert.IsType<ConfigurationOutcome.Start>(Configure()).Configuration.Bootstrap;
+        Assert.Equal((42, 43), (bootstrap.MinRevision, bootstrap.MinAuthRevision));
     }
+
+    private static ulong AuthRevisionOf(string data) =>
+        StoreSnapshot.Read(new RealDisk(), Path.Combine(data, "member/snap/db"), store =>
+            BinaryPrimitives.ReadUInt64BigEndian(
+                store.TryGet(StoreBucket.Auth, "authRevision"u8, out byte[] row) ? row : []));
 
     private ConfigurationOutcome Configure() =>
         ConfigurationReader.Read(["--force-new-cluster"], new(_variables, _ => "", _ => true));

@@ -63,6 +63,7 @@ internal sealed class MemberWriter(IDisk disk, RestoreOptions options, MemberSta
         else if (options.BumpRevision > 0)
             RestoredRevision.Raise(write, RestoredRevision.Bump(highest, options.BumpRevision));
         options.Root?.AddTo(pages, write, ClusterId);
+        RestoredAuthRevision.Raise(pages, write, options.MinAuthRevision);
         write.Commit();
     }
 

@@ -26,6 +26,9 @@ public sealed record RestoreOptions
     /// <summary>If it is above the source's revision, it becomes the revision, and nothing is added to it.</summary>
     public long MinRevision { get; init; }
 
+    /// <summary>A lower auth revision is raised to this one.</summary>
+    public long MinAuthRevision { get; init; }
+
     public RootLogin? Root { get; init; }
 
     /// <summary>Whether the new cluster starts under the seal <see cref="Seals.OfPromotion"/>.</summary>

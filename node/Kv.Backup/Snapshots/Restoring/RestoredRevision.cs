@@ -18,13 +18,15 @@ public static class RestoredRevision
 
     /// <returns>0 if the variable is not set.</returns>
     /// <exception cref="CommandFailedException">The value is not a revision.</exception>
-    public static long ReadMin(Func<string, string?> variable)
+    public static long ReadMin(Func<string, string?> variable) => ReadMin(variable, MinVariable);
+
+    internal static long ReadMin(Func<string, string?> variable, string name)
     {
-        if (variable(MinVariable) is not { Length: > 0 } text)
+        if (variable(name) is not { Length: > 0 } text)
             return 0;
         return long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long min) && min <= MinMax
             ? min
-            : throw new CommandFailedException($"{MinVariable} must be a number from 0 to {MinMax}, not '{text}'");
+            : throw new CommandFailedException($"{name} must be a number from 0 to {MinMax}, not '{text}'");
     }
 
     public static long Read(PageFile pages) => ReadLast(pages).Main;

@@ -9,6 +9,8 @@ internal sealed record RestoreContext(V1KvRestore Restore, ClusterLayout Layout,
 {
     public RestoreOrigin From => Restore.Spec.From;
 
+    public DateTimeOffset CreatedAt => Restore.Metadata.CreationTimestamp ?? View.Observed.Now;
+
     /// <summary>The highest revision that any member reports now; null if no member answers.</summary>
     public long? ClusterRevision => View.Observed.Answers.Max(answer => (long?)answer.Revision);
 

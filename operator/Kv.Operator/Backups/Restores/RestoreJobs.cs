@@ -47,6 +47,7 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
         V1Job job = Build(context, member, serviceAccount, arguments);
         V1PodTemplateSpec pod = job.Spec.Template;
         VolumePreparation.AddSource(pod.Metadata!, pod.Spec!, pod.Spec!.Containers![0], context.Layout, source);
+        TokenReset.AddTo(pod.Spec.Containers[0], context.Layout, context.CreatedAt);
 
         // With the variable KV_CLUSTER_REVISION, the Job waits until the archived log has reached the cluster's
         // revision. Without a working archiver that wait is pointless. A restore to just before a key's deletion
@@ -74,6 +75,7 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
         V1PodTemplateSpec pod = job.Spec.Template;
         V1Container container = pod.Spec!.Containers![0];
         VolumePreparation.AddSource(pod.Metadata!, pod.Spec, container, context.Layout, source);
+        TokenReset.AddTo(container, context.Layout, context.CreatedAt);
 
         // If the archive does not record the promotion, status.standby names the source until it has been notified.
         KvClusterStatus status = context.Layout.Cluster.Status;
