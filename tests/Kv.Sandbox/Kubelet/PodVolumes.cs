@@ -13,6 +13,7 @@ internal sealed class PodVolumes(SandboxClient client, JsonObject pod, string di
     private const long TokenSeconds = 3600;
 
     private readonly Dictionary<string, string> _written = new(StringComparer.Ordinal);
+    private JsonObject? _current;
 
     private string Space => pod.Text("metadata", "namespace") ?? "";
 
@@ -41,12 +42,14 @@ internal sealed class PodVolumes(SandboxClient client, JsonObject pod, string di
         return null;
     }
 
-    /// <summary>Updates Secret, ConfigMap and projected volumes.</summary>
-    public async Task RefreshAsync(CancellationToken cancellationToken)
+    /// <summary>Updates Secret, ConfigMap, downward API and projected volumes.</summary>
+    /// <param name="current">The latest version of the pod, whose labels and annotations may have changed.</param>
+    public async Task RefreshAsync(JsonObject current, CancellationToken cancellationToken)
     {
+        _current = current;
         foreach (JsonObject volume in pod.Items("spec", "volumes"))
         {
-            if (volume["secret"] is not null || volume["configMap"] is not null || volume["projected"] is not null)
+            if ((volume["secret"] ?? volume["configMap"] ?? volume["downwardAPI"] ?? volume["projected"]) is not null)
                 await FillAsync(volume, cancellationToken);
         }
     }
@@ -116,7 +119,7 @@ internal sealed class PodVolumes(SandboxClient client, JsonObject pod, string di
             foreach (JsonObject item in downward.Items("items"))
             {
                 files[item.Text("path") ?? ""] = Encoding.UTF8.GetBytes(
-                    PodFields.Find(pod, item.Text("fieldRef", "fieldPath") ?? "") ?? "");
+                    PodFields.Find(_current ?? pod, item.Text("fieldRef", "fieldPath") ?? "") ?? "");
             }
 
             return null;

@@ -272,7 +272,7 @@ internal sealed class PodWorker
     {
         try
         {
-            await _volumes.RefreshAsync(cancellationToken);
+            await _volumes.RefreshAsync(_pod, cancellationToken);
         }
         catch (Exception fault) when (fault is ApiFaultException or HttpRequestException or IOException)
         {
