@@ -91,6 +91,11 @@ public sealed class KvAuthStatus : ApiModel
     [Description("Fingerprint of the CA bundle that their Secrets have. A CA rotation waits for it.")]
     public string? Authority { get; set; }
 
-    [Description("What keeps the operator from applying spec.auth.enabled or the KvUsers.")]
+    [Description(
+        "Applied if root has the password in the Secret NAME-root-login. Otherwise a fingerprint of that Secret, " +
+        "which the operator applies once it changes.")]
+    public string? RootLogin { get; set; }
+
+    [Description("What keeps the operator from applying spec.auth.enabled, the KvUsers or a revocation.")]
     public string? Message { get; set; }
 }

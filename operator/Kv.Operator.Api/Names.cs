@@ -14,6 +14,13 @@ public static class Names
 
     public const string FieldManager = "kv-operator";
 
+    /// <summary>Follows a cluster's name in the name of the Secret that records which client certificates the cluster
+    /// has issued and revoked.</summary>
+    public const string IssuedCertificatesSuffix = "-issued-certificates";
+
+    /// <summary>Follows a standby's name in the name of its copy of the source's issued certificates.</summary>
+    public const string SourceCertificatesSuffix = "-source-certificates";
+
     // Labels.
     public const string AppName = "app.kubernetes.io/name";
     public const string AppNameValue = "kv-node";
@@ -149,6 +156,9 @@ public static class Names
 
     /// <summary>A user changes the value of this annotation on a KvUser to request a new password.</summary>
     public const string RenewPassword = "kvoperator.io/renew-password";
+
+    /// <summary>On a member's pod, this annotation holds the list of revoked client certificates, in PEM.</summary>
+    public const string RevokedCertificates = "kvoperator.io/revoked-certificates";
 
     /// <summary>On a namespace, this annotation lists the other namespaces whose KvUsers may have their Secrets in it.
     /// The list is comma-separated.</summary>

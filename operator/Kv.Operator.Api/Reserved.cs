@@ -4,12 +4,15 @@ namespace Kv.Operator.Api;
 /// them.</summary>
 public static class Reserved
 {
+    public const string RevocationVolume = "kv-revoked-clients";
+
     /// <summary>The container names that the operator reserves: the main container, and the init containers that only
     /// some pods have.</summary>
     public static readonly string[] Containers =
         ["kv-node", "restore", "detach", "keep-data", "keep-log", "place-log"];
 
-    public static readonly string[] Volumes = ["data", "log", "tmp", "client-tls", "peer-tls", "jwt", "snapshot"];
+    public static readonly string[] Volumes =
+        ["data", "log", "tmp", "client-tls", "peer-tls", "jwt", "snapshot", RevocationVolume];
 
     /// <summary>Prefixes of the flags that would lose data, or change how the operator finds and reaches members.
     /// </summary>

@@ -38,7 +38,9 @@ public sealed class KvUserSpec : ApiModel
     public string? Username { get; set; }
 
     [ItemsMaximum(64)]
-    [Description("The keys that the user can access. If unset, it can access none.")]
+    [Description(
+        "The keys that the user can access. If unset, it can access none. Without authentication in the cluster, " +
+        "only a user that may read and write all keys gets credentials.")]
     public IList<KeyPermission>? Permissions { get; set; }
 
     [Description(

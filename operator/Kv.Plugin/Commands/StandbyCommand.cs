@@ -164,11 +164,8 @@ internal sealed class StandbyCommand(ClusterChange source, ClusterChange standby
 
     private async Task CreateAsync(IEnumerable<ObjectCopy> copies)
     {
-        foreach (ObjectCopy copy in copies.Where(each => each.State == CopyState.ToCreate))
-        {
-            Kubectl site = standby.Kubectl with { Namespace = copy.Manifest.Text("metadata.namespace") };
-            await site.CreateAsync(copy.Manifest!);
-        }
+        foreach (ObjectCopy copy in copies)
+            await copy.WriteAsync(standby.Kubectl);
     }
 
     private async Task SetAsideAsync()

@@ -97,7 +97,27 @@ internal sealed class SwitchoverCommand(ClusterChange source, ClusterChange stan
         source.Screen.Line($"From {source.Title} to {standby.Title}", Tone.Strong);
         if (await FindPasswordWarningAsync(source, standby.Kubectl, to) is { } warning)
             source.Screen.Line(warning, Tone.Warning);
+        await CopyRevocationsAsync(from, to);
         return $"{ClusterView.Restores}/{(await RestoreInPlace.BeginAsync(standby, Origin(), null)).Name()}";
+    }
+
+    /// <summary>Tells the standby which certificates the source has revoked since the standby was created.</summary>
+    private async Task CopyRevocationsAsync(ClusterView from, ClusterView to)
+    {
+        var sites = new SiteReader(source.Kubectl, standby.Kubectl with { Namespace = to.Namespace });
+        try
+        {
+            if (await SecretCopies.CompareIssuedCertificatesAsync(sites, from.Name, to.Name) is { } copy)
+                await copy.WriteAsync(sites.To);
+        }
+        catch (PluginException exception)
+        {
+            // A person who may switch over need not have access to Secrets.
+            source.Screen.Line(
+                "Warning: The standby may accept certificates that the source has revoked, because their list cannot " +
+                $"be copied: {exception.Message}",
+                Tone.Warning);
+        }
     }
 
     /// <summary>Seals the source, and waits for the standby to decide on its promotion. Returns null once the standby

@@ -87,6 +87,9 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
     public async Task<JsonNode> CreateAsync(JsonNode entity, params string[] flags) =>
         JsonNode.Parse(await SendAsync(entity, ["create", "--output=json", "--filename=-", ManagerFlag, .. flags]))!;
 
+    /// <summary>Overwrites an existing object.</summary>
+    public Task ReplaceAsync(JsonNode entity) => SendAsync(entity, ["replace", "--filename=-", ManagerFlag]);
+
     public Task PatchAsync(string entity, JsonObject patch) =>
         RunAsync("patch", entity, "--type=merge", $"--patch={patch.ToJsonString()}", ManagerFlag);
 

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Sites;
 
@@ -28,9 +29,21 @@ internal sealed record ObjectCopy(string Kind, string Name, CopyState State, str
     /// <summary>Whether the standby cannot work at all without the object.</summary>
     public bool IsRequired { get; init; }
 
+    /// <summary>Whether the copy takes the place of an earlier copy.</summary>
+    public bool Replaces { get; init; }
+
     public bool IsSecret => Kind == SpecReferences.Secret;
 
     public string Title => $"{Kind} {Name}";
+
+    /// <summary>Creates the copy at the standby's site, if that is needed.</summary>
+    public async Task WriteAsync(Kubectl standby)
+    {
+        if (State != CopyState.ToCreate)
+            return;
+        Kubectl site = standby with { Namespace = Manifest.Text("metadata.namespace") };
+        await (Replaces ? site.ReplaceAsync(Manifest!) : site.CreateAsync(Manifest!));
+    }
 
     public static JsonObject ManifestOf(string apiVersion, string kind, string name, string @namespace) => new()
     {

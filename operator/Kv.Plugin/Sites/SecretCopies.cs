@@ -29,6 +29,8 @@ internal sealed class SecretCopies(SiteReader sites, ClusterView source, string 
         await AddIdentityAsync(mayRename);
         await AddAuthorityAsync();
         await AddRootLoginAsync();
+        if (await CompareIssuedCertificatesAsync(sites, source.Name, name) is { } issued)
+            _copies.Add(issued);
         foreach (string user in UsersWithOwnCertificates())
         {
             (string original, string copy) = ($"{source.Name}-user-{user}-tls", $"{name}-user-{user}-tls");
@@ -46,6 +48,18 @@ internal sealed class SecretCopies(SiteReader sites, ClusterView source, string 
         }
 
         return _copies;
+    }
+
+    /// <summary>Prepares the copy of the source's record of issued and revoked certificates; null if it has none. The
+    /// standby's operator adds the copy to its own record, so a newer copy can simply replace an older one.</summary>
+    public static async Task<ObjectCopy?> CompareIssuedCertificatesAsync(
+        SiteReader sites, string source, string standby)
+    {
+        if (await sites.ReadOriginalAsync(Secret, source + Names.IssuedCertificatesSuffix) is not { } original)
+            return null;
+        ObjectCopy copy = await sites.CompareAsync(
+            Secret, original, standby + Names.SourceCertificatesSuffix, "keeps revoked certificates out");
+        return copy.State == CopyState.Differs ? copy with { State = CopyState.ToCreate, Replaces = true } : copy;
     }
 
     // The Secret for a site's own bucket is expected to differ between the sites, so a difference is not reported.

@@ -1,6 +1,7 @@
 using k8s.Models;
 using Kv.Operator.Access.Certificates;
 using Kv.Operator.Access.Credentials;
+using Kv.Operator.Access.Revocation;
 using Kv.Operator.Access.Users;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
@@ -110,6 +111,10 @@ public sealed class UserSecretTests : IDisposable
 
     private V1Secret SecretIn(string space) => _api.All<V1Secret>().Single(each => each.Namespace() == space);
 
-    private async Task KeepAsync(V1KvUser user, ClusterLayout layout) => await new UserSecret(_api, layout, user)
-        .KeepAsync(new UserIssuer(null, null), DateTimeOffset.UnixEpoch, CancellationToken.None);
+    private async Task KeepAsync(V1KvUser user, ClusterLayout layout)
+    {
+        var secret = new UserSecret(_api, layout, user, new RegisterSecret(_api, layout));
+        await secret.LoadAsync(CancellationToken.None);
+        await secret.KeepAsync(new UserIssuer(null, null), isTolerated: false, DateTimeOffset.UnixEpoch, default);
+    }
 }

@@ -32,6 +32,8 @@ public sealed class StaleTokenTests
         {
             Issuer = new UserIssuer(null, null),
             IsEnabled = true,
+            Enforcement = Enforcement.On,
+            Revocations = new RevocationPass(api, layout, DateTimeOffset.UnixEpoch),
             Reserved = [],
         };
 

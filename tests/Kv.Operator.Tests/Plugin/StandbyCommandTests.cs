@@ -76,6 +76,21 @@ public sealed class StandbyCommandTests(ApiServerFixture api) : IClassFixture<Ap
     }
 
     [Fact]
+    public async Task Each_run_replaces_the_standbys_copy_of_the_issued_certificates()
+    {
+        string[] copy = [.. Command, "--bucket=west", "--secrets-only"];
+        await CreateAsync(_east, SecretWith("demo-issued-certificates", "register: first"));
+        await Plugin.RunAsync(copy);
+        Assert.Equal("Zmlyc3Q=", (await GetAsync("secret/demo-source-certificates")).Text("data.register"));
+
+        await api.Kubectl.RunAsync("delete", "secret", "demo-issued-certificates", "-n", _east);
+        await CreateAsync(_east, SecretWith("demo-issued-certificates", "register: second"));
+        await Plugin.RunAsync(copy);
+
+        Assert.Equal("c2Vjb25k", (await GetAsync("secret/demo-source-certificates")).Text("data.register"));
+    }
+
+    [Fact]
     public async Task An_old_source_becomes_a_standby_in_place_once_it_has_stopped()
     {
         await CreateAsync(_west, ClusterWith("west"));

@@ -207,7 +207,7 @@ public sealed class Harness : IDisposable
             if (Archive is not null)
                 await Archive.PassAsync();
             if (Auth is not null)
-                await Auth.PassAsync(reconciler, new Listener(Events));
+                await Auth.PassAsync(reconciler, cached, new Listener(Events));
             return again;
         }
         catch (OperatorDiedException exception)

@@ -7,6 +7,7 @@ using Kv.Operator.Api;
 using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Clusters;
 using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Observing.Readers;
 using Kv.Operator.Members;
 using Metadata = Grpc.Core.Metadata;
 
@@ -36,6 +37,9 @@ internal sealed class SimulatedAuth : CallInvoker, IMemberCalls
 
     public OperatorDefaults Defaults { get; init; } = new();
 
+    /// <summary>Whether the controller's cache lacks all KvUsers.</summary>
+    public bool IsCacheEmpty { get; set; }
+
     /// <summary>Whether authentication is on, and the store accepts what the KvUser's Secret holds.</summary>
     public bool IsSettled => _world.Members.NeedsLogin && _discards == _world.Members.Discards &&
         _world.Api.All<V1Secret>().SingleOrDefault(each => each.Name() == "shop") is { } secret &&
@@ -43,13 +47,19 @@ internal sealed class SimulatedAuth : CallInvoker, IMemberCalls
 
     public string PasswordOf(string user) => _users[user].Password;
 
+    public bool Has(string user) => _users.ContainsKey(user);
+
+    /// <summary>Changes a password as another client would.</summary>
+    public void SetPassword(string user, string password) =>
+        Apply(new AuthUserChangePasswordRequest { Name = user, Password = password });
+
     /// <summary>The controller forgets what it knows whenever the operator restarts.</summary>
-    public Task PassAsync(ClusterReconciler clusters, ISnapshotEvents events)
+    public Task PassAsync(ClusterReconciler clusters, IClusterObjects cached, ISnapshotEvents events)
     {
         if (_controller?.Of != clusters)
-            _controller = (clusters, new(_world.Api, clusters, this, events, Defaults, _world.Clock));
+            _controller = (clusters, new(_world.Api, cached, clusters, this, events, Defaults, _world.Clock));
         return _controller.Value.It.ReconcileAsync(
-            _world.Api.CopyOf(_world.Cluster!), _world.Api.All<V1KvUser>(), CancellationToken.None);
+            _world.Api.CopyOf(_world.Cluster!), IsCacheEmpty ? [] : _world.Api.All<V1KvUser>(), CancellationToken.None);
     }
 
     public async Task<T> CallAsync<T>(
@@ -128,6 +138,9 @@ internal sealed class SimulatedAuth : CallInvoker, IMemberCalls
                 _users.Remove(change.Name, out var old) && _users.TryAdd(change.Name, (change.Password, old.Roles)),
             AuthUserGrantRoleRequest grant => _users[grant.User].Roles.Add(grant.Role),
             AuthRoleAddRequest add => _roles.Add(add.Name),
+            AuthRoleDeleteRequest delete => _roles.Remove(delete.Role),
+            AuthRoleGrantPermissionRequest grant => _roles.Contains(grant.Name),
+            AuthDisableRequest => !(_world.Members.NeedsLogin = false),
             AuthEnableRequest => _world.Members.NeedsLogin = _users.ContainsKey("root"),
             _ => throw new NotSupportedException(request.GetType().Name),
         };

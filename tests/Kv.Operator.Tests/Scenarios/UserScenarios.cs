@@ -6,8 +6,10 @@ using Kv.Kubernetes;
 using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Tests.Programs;
 using Kv.Testing;
 using Metadata = Grpc.Core.Metadata;
+using RpcException = Grpc.Core.RpcException;
 
 namespace Kv.Operator.Tests.Scenarios;
 
@@ -122,14 +124,7 @@ public sealed class UserScenarios(ScenarioFixture site, ITestOutputHelper output
         await site.UntilAsync("a new login", async () =>
             await (await UserClient.OfAsync(cluster, $"{cluster.Name}-operator-login")).CanReadAsync("key"));
 
-        var claim = new ClaimDestination { ClaimName = await site.NewClaimAsync("backups") };
-        await site.Client.CreateAsync(new V1KvSnapshot
-        {
-            Metadata = new V1ObjectMeta { Name = cluster.Name, NamespaceProperty = site.Space },
-            Spec = new KvSnapshotSpec { Cluster = cluster.Name, Destination = { PersistentVolumeClaim = claim } },
-        });
-        V1KvSnapshot taken = await site.UntilOverAsync(cluster.Name);
-        Assert.True(SnapshotReport.IsGood(taken), taken.Status.Message);
+        await TakeSnapshotAsync(cluster);
         await using ScenarioCluster restored = await CreateAsync("restored", change: spec =>
             spec.Bootstrap = new BootstrapSpec { FromSnapshot = new() { Name = cluster.Name } });
 
@@ -138,6 +133,51 @@ public sealed class UserScenarios(ScenarioFixture site, ITestOutputHelper output
         RangeResponse kept = await new KV.KVClient(jobs.Invoker).RangeAsync(
             new RangeRequest { Key = ByteString.CopyFromUtf8("key") }, await jobs.LogInAsync());
         Assert.Equal(1, kept.Count);
+    }
+
+    [Fact]
+    public async Task A_restore_brings_back_neither_a_revoked_certificate_nor_an_old_token()
+    {
+        await site.Kubectl.RunAsync(
+            "create", "secret", "generic", "-n", site.Space, "signing", $"--from-literal=key={new string('k', 64)}");
+        await using ScenarioCluster cluster = await CreateAsync("revoked", change: spec =>
+        {
+            spec.Tls = new() { Client = new() { RequireClientCertificate = true } };
+            spec.Auth!.Jwt = new() { SecretName = "signing", Key = "key", SignMethod = "HS256" };
+        });
+        const string AllKeys = "permissions: [{ prefix: '', access: ReadWrite }]";
+        await ApplyUserAsync(cluster, "leaky", AllKeys);
+        await ApplyUserAsync(cluster, "web", AllKeys, "login: Password");
+        await UserClient.UntilAsync(site, "leaky");
+        await UserClient.UntilAsync(site, "web");
+        cluster.Trust = await EtcdTrust.ReadAsync(site, "web");
+        UserClient leaked = await UserClient.OfAsync(cluster, "leaky");
+        Assert.True(await leaked.CanWriteAsync("key"));
+        await TakeSnapshotAsync(cluster);
+
+        await site.Client.DeleteAsync<V1KvUser>("leaky", site.Space);
+        await ApplyUserAsync(cluster, "leaky", AllKeys);
+        await UserClient.UntilAsync(site, "leaky");
+        await Assert.ThrowsAsync<RpcException>(() => ReadAsync(leaked, []));
+        UserClient web = await UserClient.OfAsync(cluster, "web");
+        Metadata token = await web.LogInAsync();
+        ulong revision = await AuthRevisionAsync();
+
+        await new KubectlPlugin(site.KubeconfigPath, site.Space)
+            .RunAsync("restore", cluster.Name, $"--snapshot={cluster.Name}", "--yes");
+
+        UserClient successor = await UserClient.OfAsync(cluster, "leaky");
+        Assert.True(await successor.CanReadAsync("key"));
+        await Assert.ThrowsAsync<RpcException>(() => ReadAsync(leaked, []));
+        Assert.InRange(await AuthRevisionAsync(), revision + 1_000_000, ulong.MaxValue);
+        var refusal = await Assert.ThrowsAsync<RpcException>(() => ReadAsync(web, token));
+        Assert.Contains("invalid auth token", refusal.Status.Detail, StringComparison.Ordinal);
+
+        async Task<ulong> AuthRevisionAsync() =>
+            (await new Auth.AuthClient(web.Invoker).AuthStatusAsync(new(), await web.LogInAsync())).AuthRevision;
+
+        static async Task ReadAsync(UserClient user, Metadata login) =>
+            await new KV.KVClient(user.Invoker).RangeAsync(new() { Key = ByteString.CopyFromUtf8("key") }, login);
     }
 
     [Fact]
@@ -183,6 +223,18 @@ public sealed class UserScenarios(ScenarioFixture site, ITestOutputHelper output
           cluster: {{cluster.Name}}
           {{string.Join("\n  ", spec)}}
         """;
+
+    private async Task TakeSnapshotAsync(ScenarioCluster cluster)
+    {
+        var claim = new ClaimDestination { ClaimName = await site.NewClaimAsync("backups") };
+        await site.Client.CreateAsync(new V1KvSnapshot
+        {
+            Metadata = new V1ObjectMeta { Name = cluster.Name, NamespaceProperty = site.Space },
+            Spec = new KvSnapshotSpec { Cluster = cluster.Name, Destination = { PersistentVolumeClaim = claim } },
+        });
+        V1KvSnapshot taken = await site.UntilOverAsync(cluster.Name);
+        Assert.True(SnapshotReport.IsGood(taken), taken.Status.Message);
+    }
 
     private Task<string> ApplyUserAsync(ScenarioCluster cluster, string name, params string[] spec) =>
         site.Kubectl.RunWithAsync(Manifest(cluster, name, spec), "apply", "-n", site.Space, "-f", "-");

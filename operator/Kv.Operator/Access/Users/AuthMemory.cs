@@ -31,6 +31,10 @@ internal sealed class AuthMemory
     /// been set up.</summary>
     public OwnUsers? Own { get; set; }
 
+    /// <summary>A fingerprint of the Secret with root's password when root was last set up in etcd, and the resulting
+    /// status.auth.rootLogin. Both are null if root has not been set up.</summary>
+    public (string? Fingerprint, string? Status) RootLogin { get; set; }
+
     /// <summary>The etcd user names that KvUsers asked for when the operator last finished deleting the users that no
     /// KvUser asks for. Null if that cleanup has yet to be completed.</summary>
     public HashSet<string>? Swept { get; set; }

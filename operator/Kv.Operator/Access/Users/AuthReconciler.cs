@@ -10,17 +10,19 @@ using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Clusters;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
+using Kv.Operator.Clusters.Observing.Readers;
 using Kv.Operator.Clusters.Status;
 using Kv.Operator.Members;
 using Kv.Operator.Sites.Planning;
 
 namespace Kv.Operator.Access.Users;
 
-/// <summary>Applies a cluster's <c>spec.auth.enabled</c> and its KvUsers. It sets up the operator's own users first,
-/// then the KvUsers, and turns authentication on or off last. The auth revision shows whether another client has
-/// changed users or roles.</summary>
+/// <summary>Applies a cluster's <c>spec.auth.enabled</c> and its KvUsers. It revokes certificates first, then sets up
+/// the operator's own users and the KvUsers, and turns authentication on or off last. The auth revision shows whether
+/// another client has changed users or roles.</summary>
 public sealed class AuthReconciler(
     IKubernetesClient client,
+    IClusterObjects cached,
     ClusterReconciler clusters,
     IMemberCalls calls,
     ISnapshotEvents events,
@@ -35,7 +37,7 @@ public sealed class AuthReconciler(
     private readonly ConcurrentDictionary<string, AuthMemory> _memories = new();
     private readonly UserStatus _statuses = new(client, events, clock);
 
-    public static bool HasWork(V1KvCluster cluster, IReadOnlyList<V1KvUser> users) =>
+    private static bool HasWork(V1KvCluster cluster, IReadOnlyList<V1KvUser> users) =>
         cluster.Spec.Auth?.Enabled is not null || cluster.Status.Auth is not null || users.Count > 0;
 
     public void Forget(V1KvCluster cluster) => _memories.TryRemove(cluster.Uid(), out _);
@@ -43,16 +45,24 @@ public sealed class AuthReconciler(
     /// <summary>Makes a cluster's etcd users match its KvUsers, and turns authentication on or off as the spec asks.
     /// The result, or the reason for a wait, is written to the statuses of the cluster and of the KvUsers.</summary>
     /// <param name="users">The cluster's KvUsers, without those that are being deleted.</param>
-    /// <returns>The delay after which the cluster's users should be reconciled again.</returns>
-    public async Task<TimeSpan> ReconcileAsync(
+    /// <returns>The delay after which the cluster's users should be reconciled again; null if only a change of the
+    /// cluster or a new KvUser needs another pass.</returns>
+    public async Task<TimeSpan?> ReconcileAsync(
         V1KvCluster cluster, IReadOnlyList<V1KvUser> users, CancellationToken cancellationToken)
     {
         var layout = new ClusterLayout(cluster, defaults);
+        if (!HasWork(cluster, users))
+            return await KeepOnlyRevocationsAsync(layout, cancellationToken);
+
         KvAuthStatus status = KubernetesJson.Clone(cluster.Status.Auth ?? new KvAuthStatus());
         if (cluster.Spec.Paused == true || layout.IsAsleep)
         {
             // The cached checks are dropped, because KvUsers may change while the cluster is paused or hibernated.
             Forget(cluster);
+
+            // Members that wake must start with the present list.
+            if (cluster.Spec.Paused != true && !RoutineWork.IsCurrent)
+                await RevokeAsync(layout, users, cancellationToken);
             string state = layout.IsAsleep ? "hibernated" : "paused";
             await ReportWaitAsync(users, $"The cluster {layout.Name} is {state}.", cancellationToken);
             return Heartbeat;
@@ -101,6 +111,31 @@ public sealed class AuthReconciler(
         return pause;
     }
 
+    /// <summary>Keeps the revocation list of a cluster in whose store the operator manages no users. Such a cluster may
+    /// still list users in spec.tls.client.users, or have had KvUsers before its status was lost.</summary>
+    private async Task<TimeSpan?> KeepOnlyRevocationsAsync(ClusterLayout layout, CancellationToken cancellationToken)
+    {
+        if (layout.Spec.Paused == true || !RevocationPass.AppliesTo(layout))
+            return null;
+        RevocationPass revocations = await RevokeAsync(layout, [], cancellationToken);
+        bool hasUsers = layout.Tls!.Client!.Users is { Count: > 0 };
+        if (revocations.IsBusy || (hasUsers && !revocations.Secret.Exists))
+            return Heartbeat;
+        if (!revocations.Secret.Exists)
+            return null;
+        DateTimeOffset now = clock.GetUtcNow();
+        return defaults.Pace.NextRead(layout.Uid, now, Heartbeat) - now;
+    }
+
+    private async Task<RevocationPass> RevokeAsync(
+        ClusterLayout layout, IReadOnlyList<V1KvUser> users, CancellationToken cancellationToken)
+    {
+        var pass = new RevocationPass(client, layout, clock.GetUtcNow());
+        bool isServing = !layout.IsStandby && clusters.VoterOf(layout.Cluster) is not null;
+        await pass.RunAsync(cached, events, users, isServing, cancellationToken);
+        return pass;
+    }
+
     /// <summary>Whether a routine (periodic) pass over a cluster's users can be skipped: the last pass has finished all
     /// work, the KvUsers' Secrets need not be read again yet, and no client has changed users or roles since. The spec
     /// and the KvUsers are not compared here, because a change to them causes a pass that is not routine.</summary>
@@ -142,12 +177,13 @@ public sealed class AuthReconciler(
     private async Task<TimeSpan> ApplyAsync(
         ClusterLayout layout, IReadOnlyList<V1KvUser> users, KvAuthStatus status, CancellationToken cancellationToken)
     {
+        RevocationPass revocations = await RevokeAsync(layout, users, cancellationToken);
         await GeneratedLogins.CreateAsync(client, layout, cancellationToken);
 
         // A standby only replays another cluster's backups, and has no members until it is promoted to replace that
         // cluster.
         if (layout.IsStandby)
-            return await PrepareStandbyAsync(layout, users, status, cancellationToken);
+            return await PrepareStandbyAsync(layout, users, status, revocations, cancellationToken);
 
         // A newly promoted standby is at first "sealed": it refuses all writes, including changes to users. The next
         // attempt comes soon, because clients need their passwords as soon as the seal is lifted.
@@ -165,6 +201,8 @@ public sealed class AuthReconciler(
             return WhileWaiting;
 
         UserIssuer issuer = await IssuerOfAsync(layout, member.Trust?.Authorities, users, cancellationToken);
+        if (issuer.Authority is { } authority)
+            revocations.Secret.Register.ForgetUntrusted(authority.Bundle());
         var store = new AuthStoreClient(calls, member, cancellationToken);
         AuthStatusResponse before = await store.StatusAsync();
         (string? Cluster, ulong Revision, bool IsEnabled) state = StateOf(layout, before);
@@ -176,13 +214,21 @@ public sealed class AuthReconciler(
         // The cached state is invalid until this pass succeeds, so that a failed pass is followed by a full pass.
         memory.State = default;
         if (own is not null && own != memory.Own)
-            await own.KeepAsync(client, layout, store, before.Enabled, cancellationToken);
+            await own.KeepAsync(store, before.Enabled);
         memory.Own = own;
+        if (own is not null)
+            await new RootUser(client, layout, status).KeepAsync(store, own, memory, before.Enabled, cancellationToken);
+
+        bool isOn = layout.Spec.Auth?.Enabled ?? before.Enabled;
+        if (before.Enabled && !isOn && PermissionGate.FindObstacleToDisabling(layout, users) is { } obstacle)
+            (isOn, status.Message) = (true, obstacle);
 
         var pass = new UserPass(client, layout, store, memory, _statuses, clock)
         {
             Issuer = issuer,
             IsEnabled = before.Enabled,
+            Enforcement = PermissionGate.EnforcementOf(before.Enabled, isOn),
+            Revocations = revocations,
             Reserved = ReservedIn(layout, own, member.Login),
         };
         bool isDone = await pass.RunAsync(users, cancellationToken);
@@ -190,16 +236,17 @@ public sealed class AuthReconciler(
         // Each of the operator's own changes has raised etcd's auth revision by one. Any other revision in the next
         // pass therefore shows a change by another client.
         memory.State = state with { Revision = before.AuthRevision + store.Changes };
+        status.Message ??= revocations.Problem;
         if (!isDone)
             return WhileWorking;
 
         status.Users = users.Count;
         status.Enabled = before.Enabled;
         status.Authority = users.Count > 0 ? issuer.Authority?.Fingerprint() : null;
-        if (layout.Spec.Auth?.Enabled is not { } isOn || isOn == before.Enabled)
+        if (isOn == before.Enabled)
         {
             // Authentication needs no switching, so all work is done. These two values let later passes be skipped.
-            memory.CheckedSince = memory.OldestCheck(clock.GetUtcNow());
+            memory.CheckedSince = revocations.IsBusy ? null : memory.OldestCheck(clock.GetUtcNow());
             memory.CheckedWith = (member.Trust, member.Login);
             return IsRereadDue(layout, memory) ? Heartbeat : defaults.Pace.BetweenPolls(Heartbeat);
         }
@@ -209,15 +256,23 @@ public sealed class AuthReconciler(
         memory.State = (state.Cluster, before.AuthRevision + store.Changes, isOn);
         events.Publish(
             layout.Cluster, isWarning: false, "SwitchAuthentication", $"Authentication is {(isOn ? "on" : "off")}.");
-        return Heartbeat;
+
+        // The KvUsers that have waited for authentication get their credentials in the next pass.
+        return WhileWorking;
     }
 
     /// <summary>Writes only the Secrets and statuses of a standby's KvUsers, and creates no etcd users. A standby is a
     /// cluster that only replays another cluster's backups until it is promoted, so it has no member in which users
     /// could be created. Returns the delay until the next pass.</summary>
     private async Task<TimeSpan> PrepareStandbyAsync(
-        ClusterLayout layout, IReadOnlyList<V1KvUser> users, KvAuthStatus status, CancellationToken cancellationToken)
+        ClusterLayout layout,
+        IReadOnlyList<V1KvUser> users,
+        KvAuthStatus status,
+        RevocationPass revocations,
+        CancellationToken cancellationToken)
     {
+        // Root's password may change at the source, and this site's Secret must not bring the old one back.
+        status.RootLogin = null;
         string? trusted = null;
         if (layout.HasClientTls && users.Count > 0)
         {
@@ -235,6 +290,7 @@ public sealed class AuthReconciler(
         var pass = new StandbyUsers(client, layout, memory, _statuses, clock)
         {
             Issuer = issuer,
+            Certificates = revocations.Secret,
             Reserved = ReservedIn(layout, own: null, login: null),
         };
         if (!await pass.RunAsync(users, cancellationToken))

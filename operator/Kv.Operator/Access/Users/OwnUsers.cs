@@ -6,8 +6,8 @@ using Kv.Operator.Members;
 
 namespace Kv.Operator.Access.Users;
 
-/// <summary>The etcd users that must exist before authentication is turned on: the operator's user, the user of
-/// snapshot Jobs, and <c>root</c>, without which etcd refuses to turn authentication on.</summary>
+/// <summary>The etcd users of the operator and of its snapshot Jobs, which must exist before authentication is turned
+/// on.</summary>
 internal sealed record OwnUsers((string User, string Password) Operator, (string User, string Password) Jobs)
 {
     public const string Root = "root";
@@ -40,15 +40,10 @@ internal sealed record OwnUsers((string User, string Password) Operator, (string
         }
     }
 
-    /// <summary>Makes sure that the operator's user and the Jobs' user exist in etcd with their passwords, that
-    /// <c>root</c> exists, and that all three have the role root.</summary>
+    /// <summary>Makes sure that the operator's user and the Jobs' user exist in etcd with their passwords and the role
+    /// root.</summary>
     /// <param name="isEnabled">Whether authentication is on, without which no password can be tested.</param>
-    public async Task KeepAsync(
-        IKubernetesClient client,
-        ClusterLayout layout,
-        AuthStoreClient store,
-        bool isEnabled,
-        CancellationToken cancellationToken)
+    public async Task KeepAsync(AuthStoreClient store, bool isEnabled)
     {
         HashSet<string> users = await store.UsersAsync();
         foreach ((string user, string password) in new[] { Operator, Jobs }.Distinct())
@@ -57,23 +52,13 @@ internal sealed record OwnUsers((string User, string Password) Operator, (string
             await KeepPasswordAsync(store, user, password, exists, isEnabled);
             await MakeRootAsync(store, user);
         }
-
-        if (!users.Contains(Root))
-        {
-            var rootLogin = new LoginSecret(GeneratedLogins.RootSecret(layout));
-            V1Secret secret =
-                await GeneratedLogins.CreateAsync(client, layout, rootLogin.Name, Root, cancellationToken);
-            await store.AddUserAsync(Root, rootLogin.Read(secret)?.Password);
-        }
-
-        await MakeRootAsync(store, Root);
     }
 
-    /// <summary>Makes sure that the etcd user of the operator or of its Jobs exists and has the given
+    /// <summary>Makes sure that root, or the etcd user of the operator or of its Jobs, exists and has the given
     /// password.</summary>
     /// <param name="exists">Whether etcd already has a user with that name.</param>
     /// <param name="isEnabled">Whether authentication is on, without which no password can be tested.</param>
-    private async Task KeepPasswordAsync(
+    public async Task KeepPasswordAsync(
         AuthStoreClient store, string user, string password, bool exists, bool isEnabled)
     {
         if (exists && isEnabled)
@@ -97,7 +82,7 @@ internal sealed record OwnUsers((string User, string Password) Operator, (string
         await store.AddUserAsync(user, password);
     }
 
-    private static async Task MakeRootAsync(AuthStoreClient store, string user)
+    public static async Task MakeRootAsync(AuthStoreClient store, string user)
     {
         if (!(await store.RolesOfAsync(user)).Contains(Root))
             await store.GrantRoleAsync(user, Root);

@@ -1,6 +1,7 @@
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
+using Kv.Operator.Access.Revocation;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 
@@ -17,6 +18,8 @@ internal sealed class StandbyUsers(
     private static readonly TimeSpan RecheckAfter = TimeSpan.FromMinutes(1);
 
     public required UserIssuer Issuer { get; init; }
+
+    public required RegisterSecret Certificates { get; init; }
 
     /// <summary>The etcd user names that the cluster itself uses, which no KvUser may take.</summary>
     public required HashSet<string> Reserved { get; init; }
@@ -91,14 +94,22 @@ internal sealed class StandbyUsers(
 
         // A certificate with the user's name is issued only once both sites are known to have the same KvUsers. If the
         // sites share a CA, the certificate also works at the source, where that name may belong to another user.
-        var secret = new UserSecret(client, layout, user);
+        var secret = new UserSecret(client, layout, user, Certificates);
         if (secret.MayNameUser && !matchesSource)
         {
             return "The cluster is a standby. The operator writes this KvUser's Secret once it knows that the " +
                 "standby and its source have the same KvUsers.";
         }
 
-        await secret.KeepAsync(Issuer, clock.GetUtcNow(), token);
+        // A standby has no member to ask, so only its spec shows that the permissions will be enforced.
+        await secret.LoadAsync(token);
+        Enforcement enforcement = layout.Spec.Auth?.Enabled == true ? Enforcement.On : Enforcement.Off;
+        Entitlement entitlement =
+            PermissionGate.Decide(user, enforcement, secret.HasCredentials, Certificates.Register);
+        if (entitlement is Entitlement.Credentials or Entitlement.Tolerated)
+            await secret.KeepAsync(Issuer, entitlement == Entitlement.Tolerated, clock.GetUtcNow(), token);
+        if (entitlement != Entitlement.Credentials)
+            throw PermissionGate.Explain(entitlement, enforcement, layout);
         return $"The credentials are in the Secret {UserSecret.NameOf(user)}. They work once the standby is promoted.";
     }
 }

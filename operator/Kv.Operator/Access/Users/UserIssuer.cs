@@ -11,6 +11,8 @@ namespace Kv.Operator.Access.Users;
 /// <param name="Bundle">The CAs that clients must trust; null without TLS.</param>
 internal sealed record UserIssuer(AuthorityState? Authority, string? Bundle)
 {
+    private const int RenewalsPerLife = 100;
+
     /// <summary>Returns a value that changes when the trusted CAs or the signing CA change. The value can be compared
     /// only within this process, because .NET's string hashes differ between processes.</summary>
     public string Fingerprint() => $"{Bundle?.GetHashCode()} {Authority?.Current.Certificate.GetHashCode()}";
@@ -20,7 +22,9 @@ internal sealed record UserIssuer(AuthorityState? Authority, string? Bundle)
     /// <param name="held">The present certificate; null to force a new one.</param>
     /// <param name="name">The common name; null if the user logs in with a password and needs the certificate only for
     /// the TLS handshake. etcd's JSON gateway refuses a client whose certificate has a common name.</param>
-    public IssuedCertificate Keep(IssuedCertificate? held, string? name, DateTimeOffset now)
+    /// <param name="renewAfter">The age at which the user's spec wants a new certificate; null for the usual
+    /// age.</param>
+    public IssuedCertificate Keep(IssuedCertificate? held, string? name, TimeSpan? renewAfter, DateTimeOffset now)
     {
         if (Authority is null)
         {
@@ -37,10 +41,15 @@ internal sealed record UserIssuer(AuthorityState? Authority, string? Bundle)
                 return held;
         }
 
-        return Authority.Signer.Issue(name, [], now, AuthorityPlan.LeafLife, RandomNumberGenerator.GetBytes(16));
+        return Authority.Signer.Issue(name, [], now, LifeOf(renewAfter), RandomNumberGenerator.GetBytes(16));
     }
 
-    private static string NameIn(IssuedCertificate leaf)
+    // Every certificate is recorded until it expires, so one user with frequent renewals must not fill the register.
+    private static TimeSpan LifeOf(TimeSpan? renewAfter) => renewAfter is { } age
+        ? TimeSpan.FromDays(Math.Clamp(age.TotalDays * RenewalsPerLife, 1, AuthorityPlan.LeafLife.TotalDays))
+        : AuthorityPlan.LeafLife;
+
+    public static string NameIn(IssuedCertificate leaf)
     {
         using var certificate = X509Certificate2.CreateFromPem(leaf.Certificate);
         return CertificateNames.CommonName(certificate) ?? "";

@@ -1,6 +1,7 @@
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
+using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 
@@ -30,8 +31,10 @@ internal sealed class UserPass(
     /// <summary>The etcd user names that the cluster itself uses, which no KvUser may take.</summary>
     public required HashSet<string> Reserved { get; init; }
 
-    /// <summary>Whether authentication is on, or will be at the end of this pass.</summary>
-    private bool IsEnforced => layout.Spec.Auth?.Enabled ?? IsEnabled;
+    public required Enforcement Enforcement { get; init; }
+
+    /// <summary>The pass that has just revoked the certificates of deleted users.</summary>
+    public required RevocationPass Revocations { get; init; }
 
     /// <summary>Makes the cluster's etcd users match its KvUsers. It deletes the operator's etcd users that no KvUser
     /// asks for, sets up the new and changed KvUsers, and checks a few unchanged ones again. The work of one call is
@@ -43,8 +46,9 @@ internal sealed class UserPass(
         // If several KvUsers ask for one etcd user name, only one of them, the holder, gets it. A user's "input" joins
         // the settings on which it depends, so that a different input than at the last check shows a change.
         var holders = EtcdUser.HoldersOf(users).ToDictionary(EtcdUser.NameOf, user => user.Name());
-        string clusterInput = $"{layout.Cluster.Generation()} {IsEnforced} {Issuer.Fingerprint()}";
-        string InputOf(V1KvUser user) => $"{UserSecret.WishOf(user)} {holders[EtcdUser.NameOf(user)]} {clusterInput}";
+        string clusterInput = $"{layout.Cluster.Generation()} {Enforcement} {Issuer.Fingerprint()} {Revocations.Gap}";
+        string InputOf(V1KvUser user) =>
+            $"{UserSecret.WishOf(user)} {holders[EtcdUser.NameOf(user)]} {Revocations.MustWait(user)} {clusterInput}";
         memory.KeepOnly(users.Select(user => user.Uid()));
 
         ILookup<bool, V1KvUser> byChange = users.ToLookup(user => memory.Of(user)?.Input != InputOf(user));
@@ -99,6 +103,9 @@ internal sealed class UserPass(
     private async Task CheckAsync(
         V1KvUser user, string holder, string input, AuthListing found, CancellationToken cancellationToken)
     {
+        // Each user gets its own listing, in which it notes the deletion of its etcd user.
+        string name = EtcdUser.NameOf(user);
+        found = found with { Users = found.Users.Contains(name) ? [name] : [] };
         try
         {
             string? password = await KeepOrReportAsync(user, holder, input, found, cancellationToken);
@@ -160,37 +167,76 @@ internal sealed class UserPass(
         if (found.Users.Contains(name) && !WasCreatedByOperator(user, found))
             throw EtcdUser.NameTaken(name, "exists, and the operator did not create it");
 
-        var secret = new UserSecret(client, layout, user);
-        (string? password, bool isRenewed, bool hadPassword, DateTimeOffset issuedAt) =
-            await secret.KeepAsync(Issuer, clock.GetUtcNow(), cancellationToken);
+        var secret = new UserSecret(client, layout, user, Revocations.Secret);
+        await secret.LoadAsync(cancellationToken);
+        Entitlement entitlement = await AdmitAsync(user, secret, found, cancellationToken);
+        (string? password, bool isRenewed, bool hadPassword, DateTimeOffset issuedAt) = await secret.KeepAsync(
+            Issuer, entitlement == Entitlement.Tolerated, clock.GetUtcNow(), cancellationToken);
+
+        // Deleting the etcd user revokes the password of a user that no longer has one. The user is added again below.
         bool losesPassword = hadPassword && password is null;
-        if (losesPassword && found.Users.Contains(name))
-        {
-            // The user no longer logs in with a password. Deleting the etcd user revokes the old password, and the user
-            // is added again below.
+        if (losesPassword && found.Users.Remove(name))
             await store.DeleteUserAsync(name);
-            found = found with { Users = [] };
-        }
+
+        // A restore gives the cluster a new ID, and may have brought back a password that the user had earlier. A new
+        // password has no effect on a user that was created without one.
+        bool isRestored = user.Status.ClusterId is { } id && id != layout.Cluster.Status.ClusterId;
+        if (isRestored && password is null && found.Users.Contains(name))
+            await store.SetPasswordAsync(name, GeneratedLogins.NewPassword());
 
         CheckedUser? lastCheck = memory.Of(user);
         bool isUpToDate = lastCheck is not null && lastCheck.Input == input && lastCheck.Password == (password ?? "");
-        if (losesPassword || !isUpToDate)
+        if (!isUpToDate || !found.Users.Contains(name))
             await EtcdUser.KeepAsync(store, found, user, password, isRenewed);
         if (losesPassword)
             await secret.ForgetPasswordAsync(cancellationToken);
 
-        // IsEnforced says whether authentication is on, or will be at the end of this pass.
-        string message = IsEnforced
-            ? $"The credentials are in the Secret {UserSecret.NameOf(user)}."
-            : "Authentication is off, so every client can access all keys. Set spec.auth.enabled in the cluster.";
+        string phase = UserStatus.Ready;
+        string message = $"The credentials are in the Secret {UserSecret.NameOf(user)}.";
+        if (entitlement == Entitlement.Tolerated)
+        {
+            UserProblemException problem = PermissionGate.Explain(entitlement, Enforcement, layout);
+            (phase, message) = (problem.Reason, problem.Message);
+        }
+
         await statuses.WriteAsync(
             user,
-            UserStatus.Ready,
-            message,
+            phase,
+            $"{message} {Revocations.Gap}".TrimEnd(),
             status => (status.Username, status.ClusterId, status.IssuedAt) =
                 (name, layout.Cluster.Status.ClusterId, issuedAt.UtcDateTime),
             cancellationToken);
         return password ?? "";
+    }
+
+    /// <summary>Ends the credentials that must no longer work for a KvUser, and decides whether it gets any.</summary>
+    /// <exception cref="UserProblemException">The KvUser gets no credentials, or not yet.</exception>
+    private async Task<Entitlement> AdmitAsync(
+        V1KvUser user, UserSecret secret, AuthListing found, CancellationToken cancellationToken)
+    {
+        Entitlement entitlement =
+            PermissionGate.Decide(user, Enforcement, secret.HasCredentials, Revocations.Secret.Register);
+        if (entitlement == Entitlement.Withdrawal)
+        {
+            await Revocations.RevokeAsync(user, cancellationToken);
+            await secret.DeleteAsync(cancellationToken);
+        }
+
+        // Without the Secret, nothing shows whether the etcd user has a password, and the etcd user may even be that of
+        // a deleted KvUser.
+        string name = EtcdUser.NameOf(user);
+        if (!secret.HasCredentials && found.Users.Remove(name))
+            await store.DeleteUserAsync(name);
+
+        if (entitlement is Entitlement.Nothing or Entitlement.Withdrawal)
+            throw PermissionGate.Explain(entitlement, Enforcement, layout);
+        if (!secret.HasCredentials && Revocations.MustWait(user))
+        {
+            throw new UserProblemException(
+                UserStatus.Pending, $"The members are loading the revocation of an earlier certificate of {name}.");
+        }
+
+        return entitlement;
     }
 
     /// <summary>Whether the operator has created the KvUser's etcd user. The role that the operator creates for each

@@ -7,6 +7,7 @@ using Kv.Kubernetes.Entities;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Access.Certificates;
 using Kv.Operator.Access.Credentials;
+using Kv.Operator.Access.Revocation;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Configuration.Times;
@@ -16,7 +17,8 @@ namespace Kv.Operator.Access.Users;
 
 /// <summary>Writes and renews the Secret of a KvUser. The Secret holds the only copy of the password, so it must be
 /// written before the etcd user gets that password.</summary>
-internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout layout, V1KvUser user)
+internal sealed partial class UserSecret(
+    IKubernetesClient client, ClusterLayout layout, V1KvUser user, RegisterSecret certificates)
 {
     private const string Password = "password";
     private const string Certificate = "tls.crt";
@@ -26,7 +28,11 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
     private static readonly string[] UsualKeys =
         ["endpoints", "hosts", "username", Password, "ca.crt", Certificate, PrivateKey];
 
+    private V1Secret? _found;
     private bool _hadPassword;
+
+    /// <summary>Whether the Secret that <see cref="LoadAsync"/> has found holds a password or a certificate.</summary>
+    public bool HasCredentials => OldPassword.Length > 0 || OldCertificate.Certificate.Length > 0;
 
     /// <summary>Whether the Secret could get a client certificate whose common name is the etcd user's name, and which
     /// therefore logs in as that user.</summary>
@@ -34,7 +40,11 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
 
     private static string[] RenewalAnnotations { get; } = [Names.RenewCertificate, Names.RenewPassword];
 
-    private bool NeedsCertificate => layout.Tls?.Client is { RequireClientCertificate: true };
+    public bool NeedsCertificate => layout.Tls?.Client is { RequireClientCertificate: true };
+
+    private string OldPassword => _found.Text(_found?.GetAnnotation(Names.PasswordKey) ?? KeyOf(Password));
+
+    private IssuedCertificate OldCertificate => new(_found.Text(KeyOf(Certificate)), _found.Text(KeyOf(PrivateKey)));
 
     /// <summary>Whether the user logs in with a password. Unless spec.login decides, a user gets a password if the
     /// cluster requires no client certificates. The user also keeps an existing password when the cluster begins to
@@ -86,13 +96,9 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
         }
     }
 
-    /// <summary>Creates or updates the KvUser's Secret, and renews the password or certificate if that is
-    /// due.</summary>
-    /// <returns>The password, if any; whether it is new; whether the Secret had one before; and when the credentials
-    /// were made.</returns>
+    /// <summary>Reads the KvUser's Secret. Call this method before the other instance members.</summary>
     /// <exception cref="UserProblemException">The Secret cannot be written as the spec asks.</exception>
-    public async Task<(string? Password, bool IsRenewed, bool HadPassword, DateTimeOffset IssuedAt)> KeepAsync(
-        UserIssuer issuer, DateTimeOffset now, CancellationToken cancellationToken)
+    public async Task LoadAsync(CancellationToken cancellationToken)
     {
         CheckSpec();
         await CheckNamespaceAsync(cancellationToken);
@@ -113,45 +119,70 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
                 "Delete it, or create the KvUser with another spec.secret.name.");
         }
 
+        // Kubernetes may not have removed the Secret of a deleted KvUser with the same name yet.
+        _found = found;
+        if (found?.OwnerReferences()?.Any(owner => owner.Kind == ResourceKinds.User && owner.Uid != user.Uid()) == true)
+            await DeleteAsync(cancellationToken);
+
         // The annotation names the data key under which the password was last stored, and is absent without a password.
         // It outlasts the password in the Secret until the store has revoked that password (ForgetPasswordAsync).
-        _hadPassword = found?.GetAnnotation(Names.PasswordKey) is not null;
+        _hadPassword = _found?.GetAnnotation(Names.PasswordKey) is not null;
+    }
+
+    public async Task DeleteAsync(CancellationToken cancellationToken)
+    {
+        if (_found is not null)
+            await client.DeleteAsync(_found, cancellationToken);
+        _found = null;
+    }
+
+    /// <summary>Creates or updates the KvUser's Secret, and renews the password or certificate if that is
+    /// due.</summary>
+    /// <param name="isTolerated">Whether the user keeps credentials although nothing enforces its permissions.</param>
+    /// <returns>The password, if any; whether it is new; whether the Secret had one before; and when the credentials
+    /// were made.</returns>
+    /// <exception cref="UserProblemException">No certificate can be issued.</exception>
+    public async Task<(string? Password, bool IsRenewed, bool HadPassword, DateTimeOffset IssuedAt)> KeepAsync(
+        UserIssuer issuer, bool isTolerated, DateTimeOffset now, CancellationToken cancellationToken)
+    {
         bool isDated = DateTimeOffset.TryParse(
-            found?.GetAnnotation(IssuedAt), CultureInfo.InvariantCulture, out DateTimeOffset issuedAt);
+            _found?.GetAnnotation(IssuedAt), CultureInfo.InvariantCulture, out DateTimeOffset issuedAt);
         bool isTooOld = !isDated || now - issuedAt >= DurationText.Parse(user.Spec.RenewAfter);
 
-        // An annotation of the KvUser requests a renewal until its value has been copied to the Secret.
-        bool IsRenewalDue(string request) =>
-            isTooOld || (user.GetAnnotation(request) is { } asked && asked != found!.GetAnnotation(request));
-
-        string oldPassword = found.Text(found?.GetAnnotation(Names.PasswordKey) ?? KeyOf(Password));
         string? password = null;
         if (HasPassword)
         {
-            bool needsNewPassword = IsRenewalDue(Names.RenewPassword) || oldPassword.Length == 0;
-            password = needsNewPassword ? GeneratedLogins.NewPassword() : oldPassword;
+            bool needsNewPassword = isTooOld || IsRequested(Names.RenewPassword) || OldPassword.Length == 0;
+            password = needsNewPassword ? GeneratedLogins.NewPassword() : OldPassword;
         }
 
-        var oldCertificate = new IssuedCertificate(found.Text(KeyOf(Certificate)), found.Text(KeyOf(PrivateKey)));
+        var records = new UserCertificates(certificates, user, now) { IsTolerated = isTolerated };
         IssuedCertificate? certificate = null;
         if (NeedsCertificate)
         {
-            IssuedCertificate? reusable = IsRenewalDue(Names.RenewCertificate) ? null : oldCertificate;
             string? commonName = HasPassword ? null : EtcdUser.NameOf(user);
-            certificate = issuer.Keep(reusable, commonName, now);
+            certificate = await records.KeepAsync(
+                issuer, OldCertificate, commonName, isTooOld, IsRequested(Names.RenewCertificate), cancellationToken);
         }
 
         // The issue time follows the credential that identifies the user: the password, or else the certificate.
-        bool hasNewLogin = HasPassword ? password != oldPassword : certificate != oldCertificate;
+        bool hasNewLogin = HasPassword ? password != OldPassword : certificate != OldCertificate;
         if (hasNewLogin)
             issuedAt = DateTimeOffset.FromUnixTimeSeconds(now.ToUnixTimeSeconds());
 
-        V1Secret wanted = Build(found, DataOf(password, certificate, issuer.Bundle), issuedAt);
-        if (found is null)
-            await client.CreateAsync(wanted, cancellationToken);
-        else if (KubernetesJson.Serialize(found) != KubernetesJson.Serialize(wanted))
-            await client.PatchAsync(found, wanted, cancellationToken);
-        return (password, password != oldPassword, _hadPassword, issuedAt);
+        try
+        {
+            await WriteAsync(Build(_found, DataOf(password, certificate, issuer.Bundle), issuedAt), cancellationToken);
+        }
+        catch (KubernetesException exception) when (exception.IsRefusal)
+        {
+            await records.ForgetNewAsync(cancellationToken);
+            throw;
+        }
+
+        if (certificate is not null)
+            await records.NoteDeliveredAsync(certificate, cancellationToken);
+        return (password, password != OldPassword, _hadPassword, issuedAt);
     }
 
     /// <summary>Removes the note that the user had a password from the KvUser's Secret. Call this method only once the
@@ -162,6 +193,18 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
             NamespaceOf(user),
             secret => BelongsTo(secret, user) && secret.Metadata.Annotations!.Remove(Names.PasswordKey),
             cancellationToken);
+
+    /// <summary>An annotation of the KvUser requests a renewal until its value has been copied to the Secret.</summary>
+    private bool IsRequested(string annotation) =>
+        user.GetAnnotation(annotation) is { } asked && asked != _found?.GetAnnotation(annotation);
+
+    private async Task WriteAsync(V1Secret wanted, CancellationToken cancellationToken)
+    {
+        if (_found is null)
+            await client.CreateAsync(wanted, cancellationToken);
+        else if (KubernetesJson.Serialize(_found) != KubernetesJson.Serialize(wanted))
+            await client.PatchAsync(_found, wanted, cancellationToken);
+    }
 
     private static string IdOf(V1KvUser user) => $"{user.Namespace()}/{user.Name()}";
 
@@ -200,7 +243,8 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
         [
             .. GeneratedLogins.Secrets(layout), layout.AuthoritySecret, layout.ClientTlsSecret, layout.PeerTlsSecret,
             layout.UserTlsSecret, .. layout.Users.Select(layout.TlsSecretOf), layout.IdentitySecret,
-            layout.BridgeSecretOf(TlsPort.Client), layout.BridgeSecretOf(TlsPort.Peer),
+            layout.BridgeSecretOf(TlsPort.Client), layout.BridgeSecretOf(TlsPort.Peer), certificates.Name,
+            layout.Name + Names.SourceCertificatesSuffix,
         ];
         return NamespaceOf(user) == layout.Namespace && names.Contains(NameOf(user));
     }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Operator.Access.Revocation;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Clusters.Configuration;
@@ -230,6 +231,13 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         V1Pod pod = MemberPod.Build(layout, create.Member, create.Start, create.InitialCluster, isServing);
         await _placer.PlaceAsync(pod, layout, observation, create.Avoids, cancellationToken);
         AddVolumePreparation(pod, layout, observation, create);
+        TokenReset.AddTo(pod, layout, observation.Observed.Record.Recovery, observation.Observed.Now);
+        if (RevocationMount.Fits(pod))
+        {
+            var register = new RegisterSecret(client, layout);
+            await register.LoadAsync(inForce: [], observation.Observed.Now, cancellationToken);
+            RevocationMount.AddTo(pod, register.ListAt(observation.Observed.Now));
+        }
 
         // A volume that a KvRestore has prepared is deleted with that KvRestore. Once a member may have run on the
         // volume, that must not happen any more, so the annotation that links the two is removed first.
@@ -347,6 +355,8 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         ClusterLayout layout, Observation observation, string member, CancellationToken cancellationToken)
     {
         V1Pod trial = MemberPod.Build(layout, member, PodStart.Resume, "", isServing: true);
+        if (RevocationMount.Fits(trial))
+            RevocationMount.AddTo(trial, RevocationList.Empty);
 
         // The API server's refusal quotes the pod's name. A fixed name keeps the message the same in each pass.
         trial.Metadata.Name = $"{layout.Name}-trial";

@@ -1,6 +1,7 @@
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Entities;
+using Kv.Operator.Access.Certificates;
 using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
@@ -84,12 +85,9 @@ internal sealed class AuthorityKeeper(IKubernetesClient client, IClusterObjects 
             return false;
 
         secret.SetAnnotation(Names.ClusterUid, layout.Uid);
-        secret.Metadata.OwnerReferences = [layout.Cluster.MakeOwnerReference(), .. claims.Select(ReferenceTo)];
+        secret.Metadata.OwnerReferences = DataOwners.Of(layout, claims);
         if (!isOurs && secret.Name() == layout.AuthoritySecret)
             RecordRotationHandled(secret, layout);
         return true;
     }
-
-    private static V1OwnerReference ReferenceTo(V1PersistentVolumeClaim claim) =>
-        new() { ApiVersion = "v1", Kind = "PersistentVolumeClaim", Name = claim.Name(), Uid = claim.Uid() };
 }

@@ -9,6 +9,7 @@ using Kv.Kubernetes.Reconciliation;
 using Kv.Operator.Access.Users;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Hosting.Caches;
 using Kv.Operator.Hosting.CommandLine;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
@@ -45,7 +46,8 @@ internal sealed class UserControllers
                 Burst = options.Value.Burst,
             },
             services.GetRequiredService<RuntimeMetrics>());
-        _reconciler = ActivatorUtilities.CreateInstance<AuthReconciler>(services, _client);
+        _reconciler = ActivatorUtilities.CreateInstance<AuthReconciler>(
+            services, _client, services.GetRequiredService<CachedObjects>());
         _statuses = new UserStatus(_client, services.GetRequiredService<ISnapshotEvents>(), TimeProvider.System);
 
         // The informer for KvUsers is optional, so that an installation with the CRDs or the roles of an earlier
@@ -67,17 +69,14 @@ internal sealed class UserControllers
                 change => change.Type == WatchEventType.Deleted));
     }
 
-    /// <summary>Makes a cluster's etcd users match its KvUsers, and applies spec.auth.enabled. A cluster that uses
-    /// neither is skipped.</summary>
+    /// <summary>Makes a cluster's etcd users match its KvUsers, applies spec.auth.enabled, and keeps its list of
+    /// revoked certificates.</summary>
     public async Task<ReconciliationResult<V1KvCluster>> ReconcileAsync(
         V1KvCluster entity, CancellationToken cancellationToken)
     {
         V1KvUser[] users = UsersOf(entity);
         try
         {
-            if (!AuthReconciler.HasWork(entity, users))
-                return ReconciliationResult<V1KvCluster>.Success(entity);
-
             TimeSpan? delay = await _reconciler.ReconcileAsync(entity, users, cancellationToken);
             return ReconciliationResult<V1KvCluster>.Success(entity, delay);
         }

@@ -77,7 +77,7 @@ internal static class RunningSettings
             Volumes = pod.Volumes?.Where(each => IsExtra(each.Name) && mounted.Contains(each.Name))
                 .Select(JsonOf).ToList(),
             VolumeMounts = node.VolumeMounts?.Where(each => IsExtra(each.Name)).Select(JsonOf).ToList(),
-            Flags = node.Args?.Where(flag =>
+            Flags = node.Args?.Where(flag => flag != RevocationMount.Flag).Where(flag =>
                 !PodExtras.IsReserved(flag) || flag.StartsWith("--auth-token=", StringComparison.Ordinal)).ToList(),
             SecurityContext = pod.SecurityContext is null ? null : JsonOf(pod.SecurityContext),
         };

@@ -1,0 +1,68 @@
+using System.IO.Compression;
+using System.Security.Cryptography;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using k8s.Models;
+
+namespace Kv.Operator.Access.Revocation;
+
+/// <summary>The contents of the Secret that stores a <see cref="CertificateRegister"/>, as compressed JSON.</summary>
+internal sealed record StoredRegister(CertificateRecord[] Certificates, SalvagedList? Salvaged = null)
+{
+    public const string Key = "register.json.gz";
+
+    /// <summary>More than the JSON of a full register.</summary>
+    private const int JsonBytesMax = 8 << 20;
+
+    /// <returns>Null if the Secret is missing or damaged.</returns>
+    public static StoredRegister? Read(V1Secret? secret)
+    {
+        if (secret?.Data is not { } data || !data.TryGetValue(Key, out byte[]? compressed))
+            return null;
+        try
+        {
+            var stored = JsonSerializer.Deserialize(Unpack(compressed), RegisterJson.Default.StoredRegister);
+            if (stored is null || Array.Exists(stored.Certificates, record => record is null))
+                return null;
+
+            // The result is not needed. The call shows that the members will get a valid list.
+            _ = RevocationList.Of(stored.Certificates.Where(record => record.RevokedAt is not null));
+            return stored;
+        }
+        catch (Exception exception) when (exception is InvalidDataException or JsonException or FormatException
+            or ArgumentException or CryptographicException)
+        {
+            return null;
+        }
+    }
+
+    public byte[] ToBytes()
+    {
+        using var compressed = new MemoryStream();
+        using (var json = new GZipStream(compressed, CompressionLevel.Optimal))
+            JsonSerializer.Serialize(json, this, RegisterJson.Default.StoredRegister);
+        return compressed.ToArray();
+    }
+
+    private static byte[] Unpack(byte[] compressed)
+    {
+        using var source = new GZipStream(new MemoryStream(compressed), CompressionMode.Decompress);
+        using var json = new MemoryStream();
+        Span<byte> chunk = stackalloc byte[4096];
+        while (json.Length < JsonBytesMax && source.Read(chunk) is > 0 and int count)
+            json.Write(chunk[..count]);
+        return json.ToArray();
+    }
+}
+
+/// <summary>The revocation list that the members had when the register was lost. It stays in force until its
+/// certificates have expired.</summary>
+internal sealed record SalvagedList(string Pem, DateTimeOffset Until);
+
+[JsonSerializable(typeof(StoredRegister))]
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault,
+    RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true)]
+internal sealed partial class RegisterJson : JsonSerializerContext;
