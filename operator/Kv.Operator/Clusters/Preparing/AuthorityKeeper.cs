@@ -1,6 +1,5 @@
 using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Entities;
 using Kv.Operator.Access.Certificates;
 using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
