@@ -2890,6 +2890,9 @@ spec:
                     x-kubernetes-list-map-keys:
                     - id
                     x-kubernetes-list-type: map
+                  namespaceOnly:
+                    description: True if etcd must be in this namespace, unless the operator is given adoption ranges.
+                    type: boolean
                   obstacles:
                     description: Everything that blocks the adoption, with what to do. It is also filled while spec.paused is true.
                     type: array
@@ -3088,7 +3091,10 @@ spec:
                     description: True once spec.auth.enabled has been set. The operator then keeps using its generated logins.
                     type: boolean
                   message:
-                    description: What keeps the operator from applying spec.auth.enabled or the KvUsers.
+                    description: What keeps the operator from applying spec.auth.enabled, the KvUsers or a revocation.
+                    type: string
+                  rootLogin:
+                    description: Applied if root has the password in the Secret NAME-root-login. Otherwise a fingerprint of that Secret, which the operator applies once it changes.
                     type: string
                   users:
                     description: Number of KvUsers of this cluster.
@@ -3736,7 +3742,7 @@ spec:
                         description: "What the port accepts: Plain, Tls, or both in the modes PlainPreferred and TlsPreferred."
                         type: string
                   clients:
-                    description: Addresses of the clients that the last step of a change waits for.
+                    description: Addresses of the clients that the last step of a change or of a CA rotation waits for.
                     type: array
                     maxItems: 16
                     items:
@@ -3828,10 +3834,10 @@ spec:
           rule: "!(has(self.spec) && has(self.spec.pod) && has(self.spec.pod.initContainers)) || has(self.status) || self.spec.pod.initContainers.all(x, !has(x.name) || !(x.name in ['kv-node', 'restore', 'detach', 'keep-data', 'keep-log', 'place-log']))"
         - message: "spec.pod.initContainers cannot use the operator's names: kv-node, restore, detach, keep-data, keep-log, place-log"
           rule: "!(has(self.spec) && has(self.spec.pod) && has(self.spec.pod.initContainers)) || (has(oldSelf.spec) && has(oldSelf.spec.pod) && has(oldSelf.spec.pod.initContainers) && self.spec.pod.initContainers == oldSelf.spec.pod.initContainers) || self.spec.pod.initContainers.all(x, !has(x.name) || !(x.name in ['kv-node', 'restore', 'detach', 'keep-data', 'keep-log', 'place-log']))"
-        - message: "spec.pod.volumes cannot use the operator's names: data, log, tmp, client-tls, peer-tls, jwt, snapshot"
-          rule: "!(has(self.spec) && has(self.spec.pod) && has(self.spec.pod.volumes)) || has(self.status) || self.spec.pod.volumes.all(x, !has(x.name) || !(x.name in ['data', 'log', 'tmp', 'client-tls', 'peer-tls', 'jwt', 'snapshot']))"
-        - message: "spec.pod.volumes cannot use the operator's names: data, log, tmp, client-tls, peer-tls, jwt, snapshot"
-          rule: "!(has(self.spec) && has(self.spec.pod) && has(self.spec.pod.volumes)) || (has(oldSelf.spec) && has(oldSelf.spec.pod) && has(oldSelf.spec.pod.volumes) && self.spec.pod.volumes == oldSelf.spec.pod.volumes) || self.spec.pod.volumes.all(x, !has(x.name) || !(x.name in ['data', 'log', 'tmp', 'client-tls', 'peer-tls', 'jwt', 'snapshot']))"
+        - message: "spec.pod.volumes cannot use the operator's names: data, log, tmp, client-tls, peer-tls, jwt, snapshot, kv-revoked-clients"
+          rule: "!(has(self.spec) && has(self.spec.pod) && has(self.spec.pod.volumes)) || has(self.status) || self.spec.pod.volumes.all(x, !has(x.name) || !(x.name in ['data', 'log', 'tmp', 'client-tls', 'peer-tls', 'jwt', 'snapshot', 'kv-revoked-clients']))"
+        - message: "spec.pod.volumes cannot use the operator's names: data, log, tmp, client-tls, peer-tls, jwt, snapshot, kv-revoked-clients"
+          rule: "!(has(self.spec) && has(self.spec.pod) && has(self.spec.pod.volumes)) || (has(oldSelf.spec) && has(oldSelf.spec.pod) && has(oldSelf.spec.pod.volumes) && self.spec.pod.volumes == oldSelf.spec.pod.volumes) || self.spec.pod.volumes.all(x, !has(x.name) || !(x.name in ['data', 'log', 'tmp', 'client-tls', 'peer-tls', 'jwt', 'snapshot', 'kv-revoked-clients']))"
     served: true
     storage: true
     subresources:
@@ -4611,7 +4617,7 @@ spec:
                 - Certificate
                 - Password
               permissions:
-                description: The keys that the user can access. If unset, it can access none.
+                description: The keys that the user can access. If unset, it can access none. Without authentication in the cluster, only a user that may read and write all keys gets credentials.
                 type: array
                 maxItems: 64
                 items:

@@ -61,7 +61,7 @@ spec:
                 - Certificate
                 - Password
               permissions:
-                description: The keys that the user can access. If unset, it can access none.
+                description: The keys that the user can access. If unset, it can access none. Without authentication in the cluster, only a user that may read and write all keys gets credentials.
                 type: array
                 maxItems: 64
                 items:

@@ -106,7 +106,7 @@
     summary: "Member {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} is using {{ $value | humanizePercentage }} of its storage quota."
     description: >-
       When the database reaches the quota, writes are rejected. Free up space or increase spec.storage.quota.
-      {{- $of := printf "{namespace=%q,job=%q,instance=%q}" $labels.namespace $labels.job $labels.instance }}
+      {{- $of := printf "{namespace=%q,job=%q,instance=%q,prefix!=%q}" $labels.namespace $labels.job $labels.instance "(hidden)" }}
       {{- $now := printf "(kv_node_prefix_bytes%s + kv_node_prefix_history_bytes%s)" $of $of }}
       {{- $then := printf "(kv_node_prefix_bytes%s offset 1h + kv_node_prefix_history_bytes%s offset 1h)" $of $of }}
       {{- range printf "topk(1, %s - %s or %s) > 0" $now $then $now | query }}
@@ -121,7 +121,7 @@
     summary: "Member {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} is using {{ $value | humanizePercentage }} of its storage quota."
     description: >-
       When the database reaches the quota, writes are rejected. Free up space or increase spec.storage.quota.
-      {{- $of := printf "{namespace=%q,job=%q,instance=%q}" $labels.namespace $labels.job $labels.instance }}
+      {{- $of := printf "{namespace=%q,job=%q,instance=%q,prefix!=%q}" $labels.namespace $labels.job $labels.instance "(hidden)" }}
       {{- $now := printf "(kv_node_prefix_bytes%s + kv_node_prefix_history_bytes%s)" $of $of }}
       {{- $then := printf "(kv_node_prefix_bytes%s offset 1h + kv_node_prefix_history_bytes%s offset 1h)" $of $of }}
       {{- range printf "topk(1, %s - %s or %s) > 0" $now $then $now | query }}

@@ -150,7 +150,7 @@ internal sealed record ConditionAdvice(string Type, string Status, bool IsSeriou
         },
         new(
             ConditionTypes.Open, "True", IsSerious: false,
-            "Follow the steps in the message. They close the port without losing a client.")
+            $"Follow the steps in the message. They close the port without losing a client.")
         {
             Reading = $"{Link("Open clusters", "security.md#open-clusters")}",
         },

@@ -29,4 +29,9 @@ internal static class SecuritySections
     /// <param name="port">The path of the port's settings in the spec.</param>
     public static JsonNode? TlsOf(JsonNode? spec, string port) =>
         spec.At(port) is { } tls && tls.Text(ClientTlsField.Enabled) != "false" ? tls : null;
+
+    /// <summary>Whether a port that uses TLS gets its certificates from the named kind of issuer.</summary>
+    public static bool UsesIssuer(JsonNode? spec, string issuer) =>
+        TlsOf(spec, SpecField.TlsClient).Text(ClientTlsField.Issuer) == issuer ||
+        TlsOf(spec, SpecField.TlsPeer).Text(ClientTlsField.Issuer) == issuer;
 }

@@ -69,11 +69,9 @@ internal static class SpecField
     public static readonly string StorageStorageClassName = PathOf(nameof(KvClusterSpec.Storage.StorageClassName));
     public static readonly string TlsClient = PathOf(nameof(KvClusterSpec.Tls.Client));
     public static readonly string TlsClientAllowPlainText = PathOf(nameof(KvClusterSpec.Tls.Client.AllowPlainText));
-    public static readonly string TlsClientIssuer = PathOf(nameof(KvClusterSpec.Tls.Client.Issuer));
     public static readonly string TlsClientRequireClientCertificate =
         PathOf(nameof(KvClusterSpec.Tls.Client.RequireClientCertificate));
     public static readonly string TlsPeer = PathOf(nameof(KvClusterSpec.Tls.Peer));
-    public static readonly string TlsPeerIssuer = PathOf(nameof(KvClusterSpec.Tls.Peer.Issuer));
     public static readonly string TlsProtection = PathOf(nameof(KvClusterSpec.TlsProtection));
     public static readonly string Upgrade = PathOf(nameof(KvClusterSpec.Upgrade));
     public static readonly string UpgradeDestination = PathOf(nameof(KvClusterSpec.Upgrade.Destination));

@@ -122,11 +122,8 @@ internal sealed class SecretCopies(SiteReader sites, ClusterView source, string 
     // the standby's labels, the annotations of another KvCluster, and no owner.
     private async Task AddAuthorityAsync()
     {
-        if (spec.Text(SpecField.TlsClientIssuer) != nameof(CertificateIssuer.Operator) &&
-            spec.Text(SpecField.TlsPeerIssuer) != nameof(CertificateIssuer.Operator))
-        {
+        if (!SecuritySections.UsesIssuer(spec, nameof(CertificateIssuer.Operator)))
             return;
-        }
 
         JsonNode? original = await sites.ReadOriginalAsync(Secret, $"{source.Name}-ca");
         ObjectCopy copy = await sites.CompareAsync(Secret, original, $"{name}-ca", "lets clients trust both sites");

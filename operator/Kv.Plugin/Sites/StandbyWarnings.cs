@@ -51,8 +51,7 @@ internal static class StandbyWarnings
         if (plan.Source.Spec.At(SpecField.PreferredLeaderZones) is not null)
             yield return "spec.preferredLeaderZones is left out, because it names zones of the source's site.";
 
-        bool hasOwnCertificates = plan.Spec.Text(SpecField.TlsClientIssuer) == nameof(CertificateIssuer.Secret) ||
-            plan.Spec.Text(SpecField.TlsPeerIssuer) == nameof(CertificateIssuer.Secret);
+        bool hasOwnCertificates = SecuritySections.UsesIssuer(plan.Spec, nameof(CertificateIssuer.Secret));
         bool hasOtherHosts = plan.Target.Name != plan.Source.Name || plan.Target.Namespace != plan.Source.Namespace;
         if (hasOwnCertificates && hasOtherHosts)
             yield return "The members get other host names here. The certificates in your Secrets must list them.";
