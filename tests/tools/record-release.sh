@@ -189,7 +189,7 @@ record_cluster() {
 await() { kubectl wait --timeout=4m "$1" --for="$2"; } # OBJECT CONDITION
 
 # The release's production values, with a volume for the bucket. Nothing may expire or fall due, whenever the fixture
-# is opened.
+# is opened. The memory request is lower, because the pods that share the volume must fit on one node.
 create_site() { # NAME FILTER
     local key
     key=$(age-keygen -y "$out/identity")
@@ -202,6 +202,7 @@ create_site() { # NAME FILTER
         | .spec.snapshots |= (.retention.keepFor = "9000d" | .destination |= del(.s3) + $volume)
         | .spec.snapshots.destination.encryption.recipients = [$key]
         | .spec.archive = { intervalSeconds: 1, keepFor: "9000d", baseEvery: "9000d", verifyEvery: "never" }
+        | .spec.resources.requests.memory = "2Gi"
         | .spec.tls.client.users = ["root"]
         | '"$2" | kubectl create -f -
     kubectl create -f - << END

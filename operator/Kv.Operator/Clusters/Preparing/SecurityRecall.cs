@@ -5,6 +5,7 @@ using Kv.Kubernetes.Json;
 using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Observing.Readers;
 using Kv.Operator.Clusters.Status;
 
@@ -47,18 +48,22 @@ internal sealed class SecurityRecall(IKubernetesClient client, OperatorDefaults 
     {
         IReadOnlyList<V1PersistentVolumeClaim> claims =
             await objects.VolumesOfAsync(layout.Namespace, layout.Name, token);
-        string? resumeFrom = layout.Spec.Storage.ResumeFrom;
+        return claims
+            .Where(claim => layout.IsNamedIn(claim) && layout.IsMemberClaim(claim.Name()))
+            .Select(claim => (Claim: claim, Volume: ObservedStateReader.Read(claim, layout)))
+            .Where(each => each.Volume.IsOurs || MayBeResumed(each.Volume, layout.Spec.Storage.ResumeFrom))
+            .OrderByDescending(each => each.Volume.IsOurs)
+            .ThenBy(each => each.Volume.IsStale)
+            .ThenByDescending(each => each.Claim.CreationTimestamp())
+            .FirstOrDefault().Claim;
+    }
+
+    private static bool MayBeResumed(ObservedVolume volume, string? resumeFrom)
+    {
+        if (resumeFrom == "None" || volume.IsTerminating)
+            return false;
         ulong chosen = RecordConverter.ParseId(resumeFrom);
-        var candidates =
-            from claim in claims
-            where layout.IsNamedIn(claim) && layout.IsMemberClaim(claim.Name())
-            let volume = ObservedStateReader.Read(claim, layout)
-            let hasData = volume.MarkedFor != 0 || volume.IsStandby
-            let mayBeResumed = hasData && resumeFrom != "None" && (chosen == 0 || chosen == volume.MarkedFor)
-            where volume.IsOurs || (mayBeResumed && !volume.IsTerminating)
-            orderby volume.IsOurs descending, volume.IsStale, claim.CreationTimestamp() descending
-            select claim;
-        return candidates.FirstOrDefault();
+        return chosen == 0 ? volume.MarkedFor != 0 || volume.IsStandby : volume.MarkedFor == chosen;
     }
 
     /// <summary>Returns the settings in a claim's annotation; null if it has none. A damaged annotation gives the
