@@ -45,7 +45,7 @@ public sealed class UserSecretTests : IDisposable
     {
         await KeepAsync(User("default", "demo-client-tls"), Layout("default", "other"));
         ClusterLayout layout = Layout("default");
-        layout.Cluster.Spec.Tls = new() { Client = new() { Issuer = CertificateIssuer.CertManager, IssuerRef = new() } };
+        layout.Cluster.Spec.Tls!.Client = new() { Issuer = CertificateIssuer.CertManager, IssuerRef = new() };
 
         await Assert.ThrowsAsync<BlockedException>(() => new CertificateManager(_api, TimeProvider.System)
             .PrepareAsync(layout, mayChange: true, CancellationToken.None));

@@ -1,5 +1,4 @@
 using k8s.Models;
-using Kv.Kubernetes.Entities;
 using Kv.Operator.Access.Certificates;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Archives;

@@ -19,8 +19,8 @@ internal sealed class ClaimKeeper(IKubernetesClient client)
 {
     private const string MemoryKey = "refused claim annotations";
 
-    /// <summary>Patches each of a cluster's claims that is out of date. A data claim gets its annotations. A claim for a
-    /// write-ahead log gets the owner and the retained label of its member's data claim, and the size in the spec.
+    /// <summary>Patches each of a cluster's claims that is out of date. A data claim gets its annotations. A claim for
+    /// a write-ahead log gets the owner and the retained label of its member's data claim, and the size in the spec.
     /// </summary>
     /// <param name="state">The operator's memory between reconcile passes, in which this method notes forbidden
     /// patches.</param>

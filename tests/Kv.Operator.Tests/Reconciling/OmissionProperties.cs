@@ -3,10 +3,9 @@ using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Observing.Readers;
-using Kv.Operator.Tests.Reconciling;
 using Kv.Testing;
 
-namespace Kv.Operator.Tests.Planning;
+namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>Checks what the plan is asked to do when a spec loses fields, in every state of a change of TLS.</summary>
 [Quick]
