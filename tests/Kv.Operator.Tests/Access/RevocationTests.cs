@@ -138,6 +138,13 @@ public sealed class RevocationTests : IDisposable
         if (isKeyLost)
             _users.Api.Remove<V1Secret>("demo-ca");
         World.Change(cluster => cluster.SetAnnotation(Names.RotateAuthority, "1"));
+        if (isKeyLost)
+        {
+            await World.StepUntilAsync(() => World.Cluster!.Status.AuthorityRotation is not null);
+            string confirmation = World.Cluster!.Status.AuthorityRotation!.Split($"{Names.RefuseClients}=")[1];
+            World.Change(cluster => cluster.SetAnnotation(Names.RefuseClients, confirmation));
+        }
+
         await World.StepUntilAsync(() => _users.Certificate != ofOld);
         string ofNew = _users.Certificate;
         Assert.False(_users.IsRevoked(ofOld));
