@@ -254,6 +254,33 @@ public sealed class RevocationTests : IDisposable
         Assert.Null(open.World.Cluster!.Status.Auth);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_user_that_the_spec_leaves_out_is_not_revoked_before_the_settings_are_recalled(bool isDeleted)
+    {
+        using var open = new UserWorld(isAuthEnabled: null);
+        open.Api.Remove<V1KvUser>("shop");
+        open.World.Change(cluster => cluster.Spec.Tls!.Client!.Users = ["app"]);
+        await open.StartAsync();
+        string certificate = open.SecretOf("demo-user-app-tls").Text("tls.crt");
+
+        if (isDeleted)
+        {
+            await open.World.DeleteAsync();
+            open.World.ApplyAsWritten(new KvClusterSpec { Replicas = 1 });
+        }
+        else
+        {
+            open.World.Change(cluster => (cluster.Spec.Tls, cluster.Status) = (null, new()));
+        }
+
+        await open.World.PassUsersAsync();
+        await open.StartAsync();
+
+        Assert.False(open.IsRevoked(certificate));
+    }
+
     [Fact]
     public async Task The_pod_of_an_earlier_operator_stays_and_the_statuses_say_that_it_reads_no_list()
     {

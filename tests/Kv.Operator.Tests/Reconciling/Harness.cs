@@ -186,6 +186,10 @@ public sealed class Harness : IDisposable
         return again;
     }
 
+    /// <summary>Runs only the controller of the users, which may see a change before the cluster's controller does.
+    /// </summary>
+    public Task PassUsersAsync() => Auth!.PassAsync(_reconciler, _cached, new Listener(Events));
+
     /// <summary>Runs one reconcile of a former leader that has not noticed losing its lease.</summary>
     public async Task RivalPassAsync()
     {
@@ -206,7 +210,7 @@ public sealed class Harness : IDisposable
                 .ReconcileAsync("default", "demo", CancellationToken.None);
             if (Archive is not null)
                 await Archive.PassAsync();
-            if (Auth is not null)
+            if (Auth is not null && Cluster is not null)
                 await Auth.PassAsync(reconciler, cached, new Listener(Events));
             return again;
         }

@@ -50,6 +50,10 @@ public sealed class AuthReconciler(
     public async Task<TimeSpan?> ReconcileAsync(
         V1KvCluster cluster, IReadOnlyList<V1KvUser> users, CancellationToken cancellationToken)
     {
+        // The cluster's own controller must first recall what the spec leaves out, because a revocation is final.
+        if (!SecuritySettings.AreKnown(cluster))
+            return WhileWaiting;
+
         var layout = new ClusterLayout(cluster, defaults);
         if (!HasWork(cluster, users))
             return await KeepOnlyRevocationsAsync(layout, cancellationToken);

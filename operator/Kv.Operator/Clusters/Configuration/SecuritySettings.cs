@@ -16,6 +16,10 @@ internal static class SecuritySettings
     /// </summary>
     public static KvSecurityStatus Open => new() { Tls = new() { Client = new() { Enabled = false } } };
 
+    /// <summary>Whether the status shows the cluster's past. Until it does, a cluster that has lost its status, or that
+    /// resumes after a deletion, seems to have the defaults.</summary>
+    public static bool AreKnown(V1KvCluster cluster) => RememberedBy(cluster.Status) is not null;
+
     /// <summary>Returns the settings that apply to a cluster.</summary>
     public static KvSecurityStatus Of(V1KvCluster cluster) => Of(cluster, RememberedBy(cluster.Status));
 
