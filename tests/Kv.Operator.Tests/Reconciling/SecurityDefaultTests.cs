@@ -79,6 +79,23 @@ public sealed class SecurityDefaultTests : IDisposable
 
         _world.Change(cluster => cluster.Spec.Auth = null);
         await RestoreInPlaceAsync();
+        _world.Members.NeedsLogin = false; // as in a snapshot from before authentication
+        await _world.RunAsync(minutes: 1);
+
+        Assert.True(_world.Members.NeedsLogin);
+    }
+
+    [Fact]
+    public async Task Authentication_that_the_spec_has_left_out_outlasts_the_status_without_any_KvUser()
+    {
+        _world.Auth = new SimulatedAuth(_world);
+        await _world.SettleAsync();
+        _world.Api.Remove<V1KvUser>("shop");
+        _world.Change(cluster => (cluster.Spec.Auth, cluster.Status) = (null, new()));
+        await _world.RunAsync(minutes: 2);
+
+        _world.Members.NeedsLogin = false; // as after the restore of a snapshot from before authentication
+        await _world.RunAsync(minutes: 1);
 
         Assert.True(_world.Members.NeedsLogin);
     }

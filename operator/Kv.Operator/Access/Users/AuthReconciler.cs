@@ -37,8 +37,8 @@ public sealed class AuthReconciler(
     private readonly ConcurrentDictionary<string, AuthMemory> _memories = new();
     private readonly UserStatus _statuses = new(client, events, clock);
 
-    private static bool HasWork(V1KvCluster cluster, IReadOnlyList<V1KvUser> users) =>
-        cluster.Spec.Auth?.Enabled is not null || cluster.Status.Auth is not null || users.Count > 0;
+    private static bool HasWork(ClusterLayout layout, IReadOnlyList<V1KvUser> users) =>
+        layout.IsAuthManaged || layout.Cluster.Status.Auth is not null || users.Count > 0;
 
     public void Forget(V1KvCluster cluster) => _memories.TryRemove(cluster.Uid(), out _);
 
@@ -55,7 +55,7 @@ public sealed class AuthReconciler(
             return WhileWaiting;
 
         var layout = new ClusterLayout(cluster, defaults);
-        if (!HasWork(cluster, users))
+        if (!HasWork(layout, users))
             return await KeepOnlyRevocationsAsync(layout, cancellationToken);
 
         KvAuthStatus status = KubernetesJson.Clone(cluster.Status.Auth ?? new KvAuthStatus());
