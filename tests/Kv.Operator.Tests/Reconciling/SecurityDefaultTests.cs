@@ -268,6 +268,38 @@ public sealed class SecurityDefaultTests : IDisposable
         Assert.Equal(Open, Admitted(pair.Standby));
     }
 
+    [Fact]
+    public async Task A_standby_keeps_its_settings_when_it_loses_its_volume()
+    {
+        using SitePair pair = await SitePair.StartAsync();
+        Harness standby = pair.Standby;
+        standby.Change(cluster => cluster.Spec.NetworkPolicy = new() { Enabled = true });
+        await pair.StepAsync(3);
+        standby.Change(cluster => (cluster.Spec.Tls, cluster.Spec.NetworkPolicy) = (null, null));
+        await pair.StepAsync(3);
+
+        standby.Api.MarkDeleted<V1PersistentVolumeClaim>(standby.Api.All<V1PersistentVolumeClaim>().Single().Name());
+        await pair.StepAsync(30);
+
+        KvSecurityStatus kept = standby.Cluster!.Status.Security!;
+        Assert.Equal((false, 1), (kept.Tls!.Client!.Enabled, standby.Api.All<V1NetworkPolicy>().Count));
+    }
+
+    [Fact]
+    public async Task A_standby_is_new_once_the_old_volumes_that_blocked_it_are_deleted()
+    {
+        await _world.SettleAsync();
+        await RecreateAsync(new KvClusterSpec { Standby = new() { Destination = SnapshotHarness.ToS3() } });
+        await _world.RunAsync(minutes: 1);
+        _world.Members.Abandon();
+
+        foreach (V1PersistentVolumeClaim claim in _world.Api.All<V1PersistentVolumeClaim>())
+            _world.Api.MarkDeleted<V1PersistentVolumeClaim>(claim.Name());
+        await _world.RunAsync(minutes: 1);
+
+        Assert.True(Status.Security!.Tls!.Client!.RequireClientCertificate);
+    }
+
     public void Dispose() => _world.Dispose();
 
     private void Apply(string spec) =>

@@ -33,6 +33,8 @@ internal sealed class SecurityRecall(IKubernetesClient client, OperatorDefaults 
         V1PersistentVolumeClaim? claim = await FindDataClaimAsync(objects, layout, token);
         if (cluster.Status?.Security is not null && claim?.GetAnnotation(Names.ClusterUid) == layout.Uid)
             return cluster;
+        if (claim is null && IsStandbyWithPast(layout))
+            return cluster;
 
         KvSecurityStatus? before = claim is null
             ? await OfEtcdAsync(layout, token)
@@ -40,6 +42,12 @@ internal sealed class SecurityRecall(IKubernetesClient client, OperatorDefaults 
         KvSecurityStatus settings = SecuritySettings.Of(cluster, before);
         return await StatusWriter.SaveAsync(client, cluster, changed => changed.Status.Security = settings, token);
     }
+
+    /// <summary>Whether a standby's settings are its own, so that they must outlast the loss of its volume. While the
+    /// volumes of a deleted cluster block a standby, it has the settings of that cluster.</summary>
+    private static bool IsStandbyWithPast(ClusterLayout layout) =>
+        layout is { IsStandby: true, Cluster.Status: { Security: not null } status } &&
+        status.Problems?.Any(each => each.Reason == nameof(BlockReason.ResumeUncertain)) != true;
 
     /// <summary>Returns the claim that best stands for the data with which the cluster will serve; null if the cluster
     /// starts without old volumes.</summary>
