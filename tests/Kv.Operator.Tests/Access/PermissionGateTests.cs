@@ -77,6 +77,25 @@ public sealed class PermissionGateTests : IDisposable
     }
 
     [Fact]
+    public async Task A_limited_user_with_a_password_gets_no_certificate_when_the_cluster_begins_to_require_them()
+    {
+        World.Change(cluster => cluster.Spec.Tls!.Client!.RequireClientCertificate = false);
+        World.Change(cluster => cluster.Spec.Auth!.Enabled = true);
+        await _users.StartAsync();
+        World.Change(cluster => cluster.Spec.Auth!.Enabled = false);
+        await World.RunAsync(minutes: 1);
+
+        World.Change(cluster => cluster.Spec.Tls!.Client!.RequireClientCertificate = true);
+        await World.RunAsync(minutes: 3);
+        Assert.Equal(("NotEnforced", ""), (_users.Status.Phase, _users.Certificate));
+
+        World.Change(cluster => cluster.Spec.Auth!.Enabled = true);
+        await World.RunAsync(minutes: 2);
+        Assert.Equal("Ready", _users.Status.Phase);
+        Assert.NotEmpty(_users.Certificate);
+    }
+
+    [Fact]
     public async Task Authentication_stays_on_while_a_limited_user_has_a_certificate()
     {
         World.Change(cluster => cluster.Spec.Auth!.Enabled = true);

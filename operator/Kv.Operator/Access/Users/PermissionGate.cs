@@ -45,15 +45,17 @@ internal static class PermissionGate
         _ => Enforcement.Off,
     };
 
+    /// <param name="isAdmitted">Whether the user's Secret already lets a client connect. A password does not count if
+    /// the cluster requires certificates, because the user would gain a certificate for all keys.</param>
     public static Entitlement Decide(
-        V1KvUser user, Enforcement enforcement, bool hasCredentials, CertificateRegister register)
+        V1KvUser user, Enforcement enforcement, bool isAdmitted, CertificateRegister register)
     {
         if (enforcement == Enforcement.On || AsksForAllKeys(user))
             return Entitlement.Credentials;
         CertificateRecord[] issued = register.Where(record => record.Holder == user.Uid());
         if (enforcement == Enforcement.Off && Array.Exists(issued, record => !record.IsTolerated))
             return Entitlement.Withdrawal;
-        return hasCredentials || Array.Exists(issued, record => record.IsTolerated)
+        return isAdmitted || Array.Exists(issued, record => record.IsTolerated)
             ? Entitlement.Tolerated
             : Entitlement.Nothing;
     }

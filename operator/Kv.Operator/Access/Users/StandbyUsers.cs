@@ -105,7 +105,7 @@ internal sealed class StandbyUsers(
         await secret.LoadAsync(token);
         Enforcement enforcement = layout.Spec.Auth?.Enabled == true ? Enforcement.On : Enforcement.Off;
         Entitlement entitlement =
-            PermissionGate.Decide(user, enforcement, secret.HasCredentials, Certificates.Register);
+            PermissionGate.Decide(user, enforcement, secret.AdmitsClient, Certificates.Register);
         if (entitlement is Entitlement.Credentials or Entitlement.Tolerated)
             await secret.KeepAsync(Issuer, entitlement == Entitlement.Tolerated, clock.GetUtcNow(), token);
         if (entitlement != Entitlement.Credentials)

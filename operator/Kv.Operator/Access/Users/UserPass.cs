@@ -215,7 +215,7 @@ internal sealed class UserPass(
         V1KvUser user, UserSecret secret, AuthListing found, CancellationToken cancellationToken)
     {
         Entitlement entitlement =
-            PermissionGate.Decide(user, Enforcement, secret.HasCredentials, Revocations.Secret.Register);
+            PermissionGate.Decide(user, Enforcement, secret.AdmitsClient, Revocations.Secret.Register);
         if (entitlement == Entitlement.Withdrawal)
         {
             await Revocations.RevokeAsync(user, cancellationToken);

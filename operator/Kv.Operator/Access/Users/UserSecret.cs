@@ -34,6 +34,9 @@ internal sealed partial class UserSecret(
     /// <summary>Whether the Secret that <see cref="LoadAsync"/> has found holds a password or a certificate.</summary>
     public bool HasCredentials => OldPassword.Length > 0 || OldCertificate.Certificate.Length > 0;
 
+    /// <summary>Whether the Secret already holds the kind of credentials that lets a client connect.</summary>
+    public bool AdmitsClient => NeedsCertificate ? OldCertificate.Certificate.Length > 0 : HasCredentials;
+
     /// <summary>Whether the Secret could get a client certificate whose common name is the etcd user's name, and which
     /// therefore logs in as that user.</summary>
     public bool MayNameUser => NeedsCertificate && user.Spec.Login != UserLoginKind.Password;
