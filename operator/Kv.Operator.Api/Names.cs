@@ -157,6 +157,10 @@ public static class Names
     /// <summary>A user changes the value of this annotation on a KvUser to request a new password.</summary>
     public const string RenewPassword = "kvoperator.io/renew-password";
 
+    /// <summary>On the Secret with root's password, this annotation holds the cluster's ID and status.auth.rootLogin.
+    /// </summary>
+    public const string RootLogin = "kvoperator.io/root-login";
+
     /// <summary>On a member's pod, this annotation holds the list of revoked client certificates, in PEM.</summary>
     public const string RevokedCertificates = "kvoperator.io/revoked-certificates";
 

@@ -1,5 +1,6 @@
 using k8s.Models;
 using Kv.Operator.Access.Credentials;
+using Kv.Operator.Api;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Access;
@@ -47,6 +48,7 @@ public sealed class RootUserTests : IDisposable
         await _users.StartAsync();
         _users.World.Auth!.SetPassword("root", "by hand");
         _users.World.Change(cluster => cluster.Status.Auth!.RootLogin = null);
+        _users.Api.Change<V1Secret>(Login, secret => secret.SetAnnotation(Names.RootLogin, null));
 
         for (int start = 0; start < 2; start++)
         {
@@ -56,6 +58,21 @@ public sealed class RootUserTests : IDisposable
         }
 
         await ChangeSecretAsync("changed"u8.ToArray());
+        Assert.Equal("changed", Password);
+    }
+
+    [Fact]
+    public async Task The_Secret_still_decides_after_the_status_was_lost()
+    {
+        await _users.StartAsync();
+        _users.World.Change(cluster => cluster.Status = new KvClusterStatus());
+        _users.World.RestartOperator();
+
+        await ChangeSecretAsync("changed"u8.ToArray());
+        Assert.Equal("changed", Password);
+
+        _users.World.Auth!.SetPassword("root", "from the backup");
+        await _users.World.RunAsync(minutes: 1);
         Assert.Equal("changed", Password);
     }
 

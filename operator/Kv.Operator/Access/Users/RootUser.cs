@@ -1,5 +1,6 @@
 using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Kubernetes.Json;
 using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
@@ -34,7 +35,7 @@ internal sealed class RootUser(IKubernetesClient client, ClusterLayout layout, K
 
         bool exists = (await store.UsersAsync()).Contains(OwnUsers.Root);
         if (exists)
-            status.RootLogin ??= fingerprint;
+            status.RootLogin ??= NotedIn(secret) ?? fingerprint;
         if (!exists || status.RootLogin != fingerprint)
         {
             secret = await GeneratedLogins.CreateAsync(client, layout, login.Name, OwnUsers.Root, token);
@@ -51,6 +52,33 @@ internal sealed class RootUser(IKubernetesClient client, ClusterLayout layout, K
         }
 
         await OwnUsers.MakeRootAsync(store, OwnUsers.Root);
+        await NoteInSecretAsync(secret, token);
         memory.RootLogin = (fingerprint, status.RootLogin);
+    }
+
+    /// <summary>A note counts only for the cluster ID with which it was written. A promoted standby has another ID, and
+    /// its copy of the Secret may be older than root's password.</summary>
+    private string? NotedIn(V1Secret? secret) =>
+        secret?.GetAnnotation(Names.RootLogin)?.Split(' ') is [var id, var value] &&
+        id == layout.Cluster.Status.ClusterId
+            ? value
+            : null;
+
+    /// <summary>Copies status.auth.rootLogin to the Secret, which outlasts the status and the KvCluster. A resumed
+    /// cluster would otherwise take root's password for one that was set by hand.</summary>
+    private async Task NoteInSecretAsync(V1Secret? secret, CancellationToken token)
+    {
+        if (secret is null || NotedIn(secret) == status.RootLogin)
+            return;
+        V1Secret changed = KubernetesJson.Clone(secret);
+        changed.SetAnnotation(Names.RootLogin, $"{layout.Cluster.Status.ClusterId} {status.RootLogin}");
+        try
+        {
+            await client.PatchAsync(secret, changed, token);
+        }
+        catch (KubernetesException exception) when (exception.IsRefusal)
+        {
+            // A policy that protects the Secret must not stop the work on the users, and the status has the value too.
+        }
     }
 }

@@ -97,7 +97,7 @@ internal sealed class StandbyUsers(
         var secret = new UserSecret(client, layout, user, Certificates);
         if (secret.MayNameUser && !matchesSource)
         {
-            return "The cluster is a standby. The operator writes this KvUser's Secret once it knows that the " +
+            return "The cluster is a standby. The operator issues this KvUser's certificate once it knows that the " +
                 "standby and its source have the same KvUsers.";
         }
 

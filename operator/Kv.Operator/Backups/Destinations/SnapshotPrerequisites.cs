@@ -175,7 +175,7 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
     }
 
     private static string NeedsEncryption(V1KvSnapshot snapshot) =>
-        $"The KvCluster {snapshot.Spec.Cluster} encrypts its backups, so a snapshot in " +
+        $"The KvCluster {snapshot.Spec.Cluster} encrypts its backups, so a snapshot to the destination " +
         $"{AllowedDestinations.Describe(snapshot.Spec.Destination)} must be encrypted for its keys, and no others. " +
         "Use the same encryption.recipients, or add the destination to spec.allowedSnapshotDestinations.";
 

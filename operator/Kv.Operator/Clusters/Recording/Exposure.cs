@@ -42,7 +42,10 @@ public static class Exposure
             return last;
 
         NetworkPolicySpec? policy = layout.Spec.NetworkPolicy is { Enabled: true } enabled ? enabled : null;
-        bool checksClients = checksCertificates || observation.IsAuthEnabled == true;
+
+        // A cluster without pods admits no caller, so it is judged by its spec.
+        bool checksLogins = observation.IsAuthEnabled ?? (pods.Length == 0 && layout.Spec.Auth?.Enabled == true);
+        bool checksClients = checksCertificates || checksLogins;
         if (!checksClients && policy?.ClientsFrom is null)
             return ClientPortOpen(layout);
         if (!RefusesPlainText(layout, pods, TlsPort.Peer))
@@ -79,7 +82,7 @@ public static class Exposure
             { AllowPlainText: true } =>
                 $"To close it: (1) Let each client use https and {secret}. (2) Set spec.tls.client.allowPlainText " +
                 "to false.",
-            _ => "This ends when the operator has applied the spec.",
+            _ => "The spec already closes it. The status message says what the operator still waits for.",
         };
         return Assessment.True(
             nameof(ClientPortOpen), $"Anyone who can reach the client port can read and write all data. {steps}");
