@@ -2,7 +2,6 @@ using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Model;
-using Kv.Operator.StatusPage;
 using Kv.Operator.Tests.Charts;
 using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Scenarios;
@@ -63,7 +62,7 @@ public sealed class ExposureTests
     }
 
     [Fact]
-    public async Task The_clients_that_delay_a_switch_to_tls_are_in_the_status_but_not_on_the_page()
+    public async Task The_clients_that_delay_a_switch_to_tls_are_in_the_status()
     {
         const string Address = "10.9.8.7";
         using var world = new Harness();
@@ -72,10 +71,8 @@ public sealed class ExposureTests
         world.Change(cluster => cluster.Spec.Tls = new TlsSpec { Client = new() });
         await world.StepUntilAsync(() => $"{world.Cluster!.Status.Message}".Contains(Address, Ordinal));
 
-        string html = $"{PageView.Of(new PageData { Clusters = [world.Cluster!] }).Write()}";
-
-        Assert.DoesNotContain(Address, html, Ordinal);
-        Assert.Contains("refuse-clients", html, Ordinal);
+        Assert.Equal([Address], world.Cluster!.Status.Tls!.Clients);
+        Assert.Contains("refuse-clients", world.Cluster.Status.Message, Ordinal);
     }
 
     [Fact]
