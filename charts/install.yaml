@@ -92,8 +92,6 @@ spec:
       openAPIV3Schema:
         description: A replicated, etcd-compatible key-value store.
         type: object
-        required:
-        - spec
         properties:
           apiVersion:
             type: string
@@ -103,6 +101,7 @@ spec:
             type: object
           spec:
             type: object
+            default: {}
             properties:
               allowedSnapshotDestinations:
                 description: "Destinations that a KvSnapshot of this cluster may use, in addition to the buckets and claims in spec.snapshots and spec.upgrade. If the list names no claim, every claim is allowed except a member's."

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Reflection;
+using System.Text.Json.Nodes;
 using k8s.Models;
 
 namespace Kv.Kubernetes.Crds;
@@ -82,7 +83,13 @@ public static class CrdGenerator
         schema.Properties!["apiVersion"] = new V1JSONSchemaProps { Type = "string" };
         schema.Properties["kind"] = new V1JSONSchemaProps { Type = "string" };
         schema.Properties["metadata"] = new V1JSONSchemaProps { Type = "object" };
-        schema.Required = ["spec"];
+
+        // A manifest may leave out a spec that has no required field, and then gets the defaults of all fields.
+        V1JSONSchemaProps spec = schema.Properties["spec"];
+        if (spec.Required is { Count: > 0 })
+            schema.Required = ["spec"];
+        else
+            spec.DefaultProperty = new JsonObject();
         return schema;
     }
 }

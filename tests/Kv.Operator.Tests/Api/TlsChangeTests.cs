@@ -11,6 +11,19 @@ public sealed class TlsChangeTests(ApiServerFixture server) : IClassFixture<ApiS
     private const string Closed = """{"client":{"requireClientCertificate":true},"peer":{}}""";
 
     [Fact]
+    public async Task A_manifest_with_only_a_name_gets_the_default_size_and_no_TLS_settings()
+    {
+        await server.ClustersDefinedAsync();
+        string space = await server.NamespaceAsync();
+
+        string made = await server.Kubectl.RunWithAsync(
+            "apiVersion: kvoperator.io/v1\nkind: KvCluster\nmetadata: { name: bare }",
+            "create", "--namespace", space, "-f", "-", "-o", "jsonpath={.spec.replicas}{.spec.tls}");
+
+        Assert.Equal("3", made);
+    }
+
+    [Fact]
     public async Task The_API_server_adds_no_default_that_would_replace_a_setting_in_force()
     {
         string path = await server.ClusterAsync("""{ "tls": { "client": {} }, "networkPolicy": {} }""");
