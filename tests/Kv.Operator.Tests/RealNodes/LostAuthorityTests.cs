@@ -29,6 +29,10 @@ public sealed class LostAuthorityTests : RealNodeTest
         cluster.Trust = copy with { Authorities = during.Authorities };
         await PutAsync(cluster);
 
+        // The lost CA cannot sign its successor, so the rotation waits for a person. This test's client keeps its copy.
+        string confirmation = (await cluster.GetAsync()).Status.AuthorityRotation!.Split('=')[^1];
+        await cluster.AnnotateAsync(
+            Names.RefuseClients, confirmation.Replace("old-trust", "old-certificates", StringComparison.Ordinal));
         await UntilReasonAsync(cluster, "OldAuthorityDropped");
         cluster.Trust = await EtcdTrust.ReadAsync(Site, $"{cluster.Name}-user-tls");
         Assert.DoesNotContain(copy.Authorities.Trim(), cluster.Trust.Authorities, StringComparison.Ordinal);
