@@ -206,7 +206,8 @@ public sealed class RightsTests : IAsyncLifetime
     {
         string path = ObjectPath.Of("kvoperator.io/v1", "kvusers", Space);
         JsonObject user = Object("kvoperator.io/v1", "KvUser", "app");
-        user["spec"] = new JsonObject { ["cluster"] = "full" };
+        user["spec"] = JsonFields.ParseObject(
+            """{ "cluster": "full", "permissions": [{ "prefix": "", "access": "ReadWrite" }] }""");
         user["metadata"]!["finalizers"] = new JsonArray("kvoperator.io/user-secret"); // as for a Secret elsewhere
         await _sandbox.Client.CreateAsync(path, user);
         await UntilAsync(run, "add the user", async () =>
