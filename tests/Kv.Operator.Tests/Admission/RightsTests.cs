@@ -224,7 +224,9 @@ public sealed class RightsTests : IAsyncLifetime
             """{ "accessModes": ["ReadWriteOnce"], "resources": { "requests": { "storage": "100Mi" } } }""");
         await _sandbox.Client.CreateAsync(ObjectPath.Core("persistentvolumeclaims", Space), claim);
         JsonObject cluster = await _sandbox.Client.GetAsync(path + "/full");
-        JsonObject snapshot = Object("kvoperator.io/v1", "KvSnapshot", "old");
+
+        // Of two snapshots from the same second, retention takes the one with the lower name for the older.
+        JsonObject snapshot = Object("kvoperator.io/v1", "KvSnapshot", "earlier");
         snapshot["metadata"]!["annotations"] =
             new JsonObject { ["kvoperator.io/cluster-uid"] = cluster.Text("metadata", "uid") };
         snapshot["metadata"]!["finalizers"] = new JsonArray("kvoperator.io/snapshot");
@@ -240,9 +242,9 @@ public sealed class RightsTests : IAsyncLifetime
 
         // The operator would remove the schedule's label from a new snapshot that it has not asked for.
         await UntilAsync(run, "take the snapshot", async () =>
-            (await _sandbox.Client.GetAsync(snapshots + "/old")).Text("status", "phase") == "Done");
+            (await _sandbox.Client.GetAsync(snapshots + "/earlier")).Text("status", "phase") == "Done");
         await _sandbox.Client.MergeAsync(
-            snapshots + "/old",
+            snapshots + "/earlier",
             JsonFields.ParseObject("""{ "metadata": { "labels": { "kvoperator.io/snapshot-schedule": "full" } } }"""));
         await ChangeAsync(
             path,
