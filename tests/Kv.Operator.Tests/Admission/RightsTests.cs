@@ -225,7 +225,7 @@ public sealed class RightsTests : IAsyncLifetime
         await _sandbox.Client.CreateAsync(ObjectPath.Core("persistentvolumeclaims", Space), claim);
         JsonObject cluster = await _sandbox.Client.GetAsync(path + "/full");
 
-        // Of two snapshots from the same second, retention takes the one with the lower name for the older.
+        // Retention orders two snapshots from the same second by their names, so this name must sort first.
         JsonObject snapshot = Object("kvoperator.io/v1", "KvSnapshot", "earlier");
         snapshot["metadata"]!["annotations"] =
             new JsonObject { ["kvoperator.io/cluster-uid"] = cluster.Text("metadata", "uid") };
