@@ -15,6 +15,7 @@ namespace Kv.Backup;
 [JsonSerializable(typeof(SnapshotKept))]
 [JsonSerializable(typeof(SnapshotLock))]
 [JsonSerializable(typeof(ArchiveStatus))]
+[JsonSerializable(typeof(FolderPast))]
 [JsonSerializable(typeof(RestorePoint))]
 [JsonSerializable(typeof(StandbyStatus))]
 public sealed partial class SnapshotJson : JsonSerializerContext

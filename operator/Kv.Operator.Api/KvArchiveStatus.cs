@@ -45,7 +45,9 @@ public sealed class KvArchiveStatus : ApiModel
     [Description("Time when archiving went on after the last gap.")]
     public DateTime? GapEndedAt { get; set; }
 
-    [Description("True if the archive says that a standby has taken over. The archiver then deletes nothing.")]
+    [Description(
+        "Whether the archive says that a standby has taken over. If so, the archiver deletes nothing. Unset until " +
+        "the archiver has looked.")]
     public bool? Replaced { get; set; }
 
     [Description("Time when the operator first saw that.")]

@@ -58,6 +58,10 @@ public static class Names
     /// that fills the claim.</summary>
     public const string PreparedFor = "kvoperator.io/prepared-for";
 
+    /// <summary>This annotation is on the claims of a promoted cluster until its source is marked as replaced. Its
+    /// value is the source's ID and the revision of the promotion.</summary>
+    public const string Replaces = "kvoperator.io/replaces";
+
     /// <summary>This annotation is on a claim that holds a standby's data, which no member has served yet.</summary>
     public const string Standby = "kvoperator.io/standby";
 

@@ -9,6 +9,8 @@ public static class Reasons
     public const string InvalidSpec = nameof(InvalidSpec);
     public const string ForeignObject = nameof(ForeignObject);
     public const string ResumeUncertain = nameof(ResumeUncertain);
+    public const string EarlierLife = nameof(EarlierLife);
+    public const string BackupsUnreadable = nameof(BackupsUnreadable);
     public const string CertManagerMissing = nameof(CertManagerMissing);
     public const string AccessDenied = nameof(AccessDenied);
     public const string NotAllowed = nameof(NotAllowed);

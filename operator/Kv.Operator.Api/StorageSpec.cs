@@ -56,8 +56,8 @@ public sealed class StorageSpec : ApiModel
     [Description(
         "What a new cluster does with the volumes that already have its members' names. A cluster ID resumes that " +
         "cluster. Copy starts a cluster with a new ID from the most recent volume. None leaves the volumes unused, " +
-        "and starts empty or from spec.bootstrap. If unset, the cluster uses the volumes when the choice is clear. " +
-        "Ignored after the cluster has formed.")]
+        "and starts empty or from spec.bootstrap, even beside the backups of an earlier cluster. If unset, the " +
+        "cluster uses the volumes when the choice is clear. Ignored after the cluster has formed.")]
     public string? ResumeFrom { get; set; }
 }
 

@@ -8,6 +8,7 @@ namespace Kv.Replication;
 /// data-dir/member/wal/                     the write-ahead log, unless it has its own directory
 ///                /log-holds                the archivers for which log is kept; etcd ignores it
 ///                /prefix-quotas            the quotas that the operator has sent; etcd ignores it
+///                /founded                  this member has formed the cluster without data; etcd ignores it
 ///                /damaged                  why the database file must be replaced; etcd ignores it
 ///                /unconfirmed-index        the database file is a copy of a peer's; etcd ignores it
 ///                /snap/db                  the database file
@@ -36,6 +37,8 @@ public sealed class MemberFiles(string dataDirectory, string walDirectory = "")
     public string Partial => UserFile.ToNamedDirectory(Root) + ".partial";
 
     public string PrefixQuotas => Path.Combine(Member, "prefix-quotas");
+
+    public string Founding => Path.Combine(Member, "founded");
 
     public string Holds => Path.Combine(Member, "log-holds");
 

@@ -51,6 +51,7 @@ internal sealed class LogFeedGrpcService(
             Marks = { request.WantsMarks ? _marks.All() : [] },
             UnixMilliseconds = time.GetUtcNow().ToUnixTimeMilliseconds(),
             Origin = member.Origin,
+            Founding = member.Founding,
         };
     }
 

@@ -14,15 +14,21 @@ namespace Kv.Server.Membership;
 /// that, because it proves that proposals can commit. A sole member also sets the cluster version at once; in larger
 /// clusters <see cref="VersionMonitor"/> does that.</summary>
 internal sealed class MemberPublisher(
-    RequestProposer log, ReplicaView view, MembershipStore members, ulong memberId, MemberSettings settings)
+    RequestProposer log,
+    ReplicaView view,
+    MembershipStore members,
+    ulong memberId,
+    MemberSettings settings,
+    OpeningEntries opening)
 {
     private static readonly TimeSpan LeaderPollInterval = TimeSpan.FromMilliseconds(2);
 
     public async Task PublishAsync(CancellationToken cancellationToken)
     {
         await WaitForLeaderAsync(cancellationToken);
+        await UntilLoggedAsync(() => opening.EnableAuthAsync(cancellationToken), cancellationToken);
         await UntilLoggedAsync(
-            () => new InternalRaftRequest
+            () => log.ProposeAsync(new InternalRaftRequest
             {
                 ClusterMemberAttrSet = new ClusterMemberAttrSetRequest
                 {
@@ -33,16 +39,17 @@ internal sealed class MemberPublisher(
                         ClientUrls = { settings.AdvertiseClientUrls.Select(url => url.ToString()) },
                     },
                 },
-            },
+            }),
             cancellationToken);
+        await UntilLoggedAsync(opening.SealAsync, cancellationToken);
         if (members.Version.Length > 0 || members.Members.Count > 1)
             return;
         Version highest = ProductVersion.HighestCluster(settings.AnnouncedVersion, settings.ClusterVersionMax);
         await UntilLoggedAsync(
-            () => new InternalRaftRequest
+            () => log.ProposeAsync(new InternalRaftRequest
             {
                 ClusterVersionSet = new ClusterVersionSetRequest { Ver = highest.ToString(fieldCount: 3) },
-            },
+            }),
             cancellationToken);
     }
 
@@ -54,14 +61,14 @@ internal sealed class MemberPublisher(
             await timer.WaitForNextTickAsync(cancellationToken);
     }
 
-    private async Task UntilLoggedAsync(Func<InternalRaftRequest> make, CancellationToken cancellationToken)
+    private static async Task UntilLoggedAsync(Func<Task> propose, CancellationToken cancellationToken)
     {
         while (true)
         {
             cancellationToken.ThrowIfCancellationRequested();
             try
             {
-                await log.ProposeAsync(make());
+                await propose();
                 return;
             }
             catch (RpcException)

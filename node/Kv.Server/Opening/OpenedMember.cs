@@ -54,6 +54,9 @@ internal sealed class OpenedMember : IDisposable
     /// <see cref="RestoreOrigin.FindLink"/>. The file is read only when an archiver first asks.</summary>
     public string Origin => field ??= RestoreOrigin.FindLink(_disk, Files.Root, ClusterId);
 
+    /// <inheritdoc cref="FoundingRecord.Find"/>
+    public string Founding => field ??= FoundingRecord.Find(_disk, Files, ClusterId);
+
     public ulong MemberId => Log.Contents.Metadata.NodeId;
 
     public ulong ClusterId => Log.Contents.Metadata.ClusterId;
@@ -135,8 +138,10 @@ internal sealed class OpenedMember : IDisposable
         {
             ClusterMember[] members =
                 MemberIdentity.ToMembers(configuration.Bootstrap.Members, configuration.Bootstrap.Token);
-            return MemberIdentity.CreateLog(
-                disk, files, members, configuration.Member.Name, options);
+            LogSummary created = MemberIdentity.CreateLog(disk, files, members, configuration.Member.Name, options);
+            if (!disk.FileExists(files.PageFile))
+                FoundingRecord.Save(disk, files, created.Metadata.ClusterId);
+            return created;
         }
 
         return MemberLog.Create(

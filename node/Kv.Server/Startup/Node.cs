@@ -177,7 +177,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
             .RunAsync(_stop.Token);
         await using GrpcServer server = CreateServer(replicated, services, metrics);
         _methods = server.Methods;
-        await ListenAsync(server, member, replicated, services, leaseExpiry, leaderLogger, metrics);
+        await ListenAsync(server, opened, replicated, services, leaseExpiry, leaderLogger);
         await BackgroundLoops.RunAsync(
             OnFault,
             firstTicks,
@@ -301,21 +301,23 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
 
     private async Task ListenAsync(
         GrpcServer server,
-        OpenedMember member,
+        OpenedNode opened,
         ReplicatedMember replicated,
         NodeServices services,
         LeaseExpiry leaseExpiry,
-        LeaderChangeLogger leaderLogger,
-        NodeMetrics metrics)
+        LeaderChangeLogger leaderLogger)
     {
+        (OpenedMember member, NodeMetrics metrics) = (opened.Member, opened.NodeDiagnostics.Metrics);
         var site = new MonitoringEndpoints(
             new HealthEndpoints(services.Health, metrics.Health, log), services.Health, metrics);
         ServeMetrics(member, replicated, services, metrics, site);
         var ready = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         if (!ListensWhenReady)
             await BindClientPortsAsync(server, site, member, services, ready.Task);
+        var opening = new OpeningEntries(
+            member.Store, services.Proposals, opened.Logins.Passwords, Environment.GetEnvironmentVariable);
         var publisher = new MemberPublisher(
-            services.Proposals, replicated.View, member.Store.Members, member.MemberId, configuration.Member);
+            services.Proposals, replicated.View, member.Store.Members, member.MemberId, configuration.Member, opening);
         await publisher.PublishAsync(_stop.Token);
         leaseExpiry.SyncLeadership();
         leaderLogger.Look();

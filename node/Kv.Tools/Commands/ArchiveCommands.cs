@@ -39,6 +39,7 @@ public sealed class ArchiveCommands
             new HistoryCommand(job, new ArchiveSource(disk, formats), error, print).Build(),
             .. new StandbyCommands(job, disk, new ArchiveSource(disk, formats), formats).Build(),
             new LostWritesCommand(job, new ArchiveSource(disk, formats), print).Build(),
+            InspectCommand.Build(job, new ArchiveSource(disk, formats), formats),
         ];
     };
 

@@ -67,9 +67,7 @@ internal sealed class ArchiveRunCommand(JobCommand job, IBackupFormats? formats)
             ClusterId = _cluster.Read(parsed).ClusterId is not 0 and var id ? $"{id:x}" : null,
             Formats = formats,
             Encoder = _encoding.CreateEncoder(parsed),
-            Recipients = string.Join(
-                ',',
-                _encoding.ReadRecipients(parsed).Select(each => each.Trim()).Distinct().Order(StringComparer.Ordinal)),
+            Recipients = ArchiverOptions.JoinRecipients(_encoding.ReadRecipients(parsed)),
             Authorities = () => ReadAuthorities(_cluster.Read(parsed).CaFile),
             Log = job.Log.WriteLine,
         };

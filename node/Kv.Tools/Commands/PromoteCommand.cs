@@ -8,7 +8,7 @@ using Kv.Tools.DataFiles;
 namespace Kv.Tools.Commands;
 
 /// <summary>The <c>archive promote</c> command. The operator sets variables instead of flags, because its image may be
-/// of an earlier release, which rejects unknown flags. A forced promotion ignores those variables.</summary>
+/// of an earlier release, which rejects unknown flags.</summary>
 internal sealed class PromoteCommand(JobCommand job, IDisk disk)
 {
     private const string SealedVariable = "KV_PROMOTE_SEALED";
@@ -29,8 +29,7 @@ internal sealed class PromoteCommand(JobCommand job, IDisk disk)
 
     private readonly Option<bool> _sealed = new("--sealed")
     {
-        Description = "with --seal: start under a new seal, to lift once more members vote "
-            + $"(default: ${SealedVariable})",
+        Description = $"start under a new seal, to lift once the cluster is ready (default: ${SealedVariable})",
     };
 
     private readonly Option<string?> _wait = new("--lease-wait")
@@ -79,11 +78,9 @@ internal sealed class PromoteCommand(JobCommand job, IDisk disk)
         bool raises = options.BumpRevision > 0 || options.MinRevision > 0;
         if (isForced != parsed.GetValue(_seal) is null || isForced != raises)
             throw new CommandFailedException("pass either --seal, or --force with --bump-revision");
-        if (!isForced)
-            return options with { StartsSealed = ReadSealed(parsed), LeaseWaitSeconds = ReadWait(parsed) };
-        return parsed.GetValue(_sealed) || parsed.GetValue(_wait) is not null
-            ? throw new CommandFailedException($"{_sealed.Name} and {_wait.Name} work only with --seal")
-            : options;
+        if (isForced && parsed.GetValue(_wait) is not null)
+            throw new CommandFailedException($"{_wait.Name} works only with --seal");
+        return options with { StartsSealed = ReadSealed(parsed), LeaseWaitSeconds = isForced ? 0 : ReadWait(parsed) };
     }
 
     private bool ReadSealed(ParseResult parsed) => parsed.GetValue(_sealed) || Variable(SealedVariable) switch

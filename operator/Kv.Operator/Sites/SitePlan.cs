@@ -45,10 +45,16 @@ internal static class SitePlan
 
         bool hasStandbyVolume = !view.HasFormed && StandbyRules.VolumeOf(view) is not null;
         bool isOrWasStandby = view.Desired.IsStandby || cluster.Status.Standby is not null || hasStandbyVolume;
-        if (!isOrWasStandby)
+        if (!isOrWasStandby && NoticeDebtOf(view) is null)
             return SiteTask.None;
         if (cluster.Status.Recovery is not null)
             return SiteTask.Yield;
         return view.HasFormed ? SiteTask.NotifySource : SiteTask.StandBy;
     }
+
+    /// <summary>Returns the note on a formed cluster's claims that its source has yet to be marked; null if there is
+    /// none.</summary>
+    public static string? NoticeDebtOf(PlanContext view) => view.Observed.Volumes
+        .Where(volume => view.HasFormed && volume is { IsOurs: true, IsRetained: false })
+        .Select(volume => volume.Replaces).FirstOrDefault(note => note is not null);
 }

@@ -69,7 +69,7 @@ public sealed class SiteReconciler(
             SiteTask.KeepSeal => await KeepSealAsync(cluster, view, token),
             SiteTask.StandBy => await StandByAsync(layout, view, token),
             SiteTask.Yield => await YieldAsync(layout, view, token),
-            SiteTask.NotifySource => await NotifySourceAsync(layout, token),
+            SiteTask.NotifySource => await NotifySourceAsync(layout, view, token),
             _ => null,
         };
     }
@@ -197,6 +197,10 @@ public sealed class SiteReconciler(
     /// can use its volume.</summary>
     private async Task<TimeSpan?> YieldAsync(ClusterLayout layout, PlanContext view, CancellationToken token)
     {
+        // The note precedes the stop of the standby's pod, so the promoted cluster never serves without it.
+        KvClusterStatus status = layout.Cluster.Status;
+        if (status.Standby is { RestoreUid: { } uid } promoted && uid == status.Recovery?.RestoreUid)
+            await new NoticeDebt(client, layout).KeepAsync(promoted, token);
         await _keeper.StopAsync(layout, token);
         await NoteRevisionAsync(layout, view, token);
         if (view.HasFormed || StandbyRules.VolumeOf(view) is not { } volume)
@@ -226,19 +230,22 @@ public sealed class SiteReconciler(
     /// source cluster that this promoted standby followed, and clears status.standby when that is done. The source's
     /// bucket may be down together with its region, so the notice is written after the promotion, and is retried until
     /// it succeeds.</summary>
-    private async Task<TimeSpan?> NotifySourceAsync(ClusterLayout layout, CancellationToken token)
+    private async Task<TimeSpan?> NotifySourceAsync(ClusterLayout layout, PlanContext view, CancellationToken token)
     {
         await _keeper.StopAsync(layout, token);
-        if (layout.Cluster.Status.Standby is not { } status)
+        KvStandbyStatus? noted = NoticeDebt.Parse(SitePlan.NoticeDebtOf(view));
+        if ((layout.Cluster.Status.Standby ?? noted) is not { } status)
             return null;
 
+        var debt = new NoticeDebt(client, layout);
         var before = StoredNoticeAttempts.Read(layout.Cluster);
 
         // status.standby names the KvRestore of a promotion unless that is a drill, which leaves the source alone.
         bool wasPromoted = status.RestoreUid is { } uid && uid == layout.Cluster.Status.LastRecovery?.RestoreUid;
-        bool isNoticeDue = wasPromoted || before is not null;
+        bool isNoticeDue = wasPromoted || before is not null || noted is not null;
         if (!isNoticeDue || layout.Spec.Standby is null)
         {
+            await debt.KeepAsync(promoted: null, token);
             await SaveAsync(layout, status: null, [], token);
             return null;
         }
@@ -246,6 +253,7 @@ public sealed class SiteReconciler(
         FolderOutcome outcome = await new FolderJobs(client, clock)
             .RunAsync(SourceNotice.FolderOf(layout), SourceNotice.Build(layout, status), token);
         Assessment assessment = SourceNotice.Assess(outcome, status.SourceId, before);
+        await debt.KeepAsync(assessment.IsTrue ? null : status, token);
         await SaveAsync(layout, assessment.IsTrue ? null : status, [ConditionOf(layout, Notified, assessment)], token);
         if (SourceNotice.IsRetryDue(outcome, before, Now) && outcome.Job is { } failed)
             await client.DeleteAsync(failed, "Background", token);

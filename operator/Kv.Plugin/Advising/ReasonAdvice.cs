@@ -27,6 +27,15 @@ internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceTex
             $"{Link("Resume a deleted cluster", "operate/pause-and-delete.md#resume-a-deleted-cluster")} and " +
             $"{Link("Restored and copied volumes", "backup/copied-volumes.md#when-the-operator-asks")}."),
         new(
+            Reasons.EarlierLife,
+            $"A new cluster starts no member, because its backups have the data or the mark of an earlier cluster.",
+            $"Run the command in the message that fits what you want. See " +
+            $"{Link("After a reinstall", "backup/archive.md#after-a-reinstall")}."),
+        new(
+            Reasons.BackupsUnreadable,
+            $"A new cluster starts no member, because it cannot read its backup folders to see whether it is new.",
+            $"Correct what the message names, such as the bucket or its Secret. The operator retries."),
+        new(
             Reasons.CertManagerMissing,
             $"The spec uses cert-manager, which is not installed.",
             $"Install it, or {Link("choose another issuer", "security.md#choose-an-issuer")} in {Code("spec.tls")}. " +

@@ -16,7 +16,7 @@ internal static class NextCommands
         Reasons.UnsupportedVersion, Reasons.UnexpectedVersion, Reasons.StoreFull, Reasons.LowSpace, Reasons.LowMemory,
         Reasons.CannotGrow, Reasons.CannotShrink, Reasons.RestoreFailed, Reasons.RecoveryFailed, Reasons.SecretMissing,
         Reasons.ClaimMissing, Reasons.EtcdUnreachable, Reasons.EtcdUntrusted, Reasons.EtcdUnsupported,
-        Reasons.EtcdIsAnother, Reasons.EtcdMismatch,
+        Reasons.EtcdIsAnother, Reasons.EtcdMismatch, Reasons.BackupsUnreadable,
     ];
 
     /// <summary>Returns the command for a problem's reason. Returns null if the reason has no command, as may be the

@@ -51,6 +51,7 @@ public sealed class Harness : IDisposable
         Kubelet = new SimulatedKubelet(Api, Members, clock);
         Snapshots = new SimulatedSnapshots(Api, clock);
         Restores = new SimulatedRestores(this);
+        Folders = new SimulatedFolders(Api) { Archive = from?.Folders.Archive ?? "{}" };
         Invariants = new SafetyInvariants(Api, Members, Uid);
         CallFaultInjector.CheckInvariants = Invariants.Judge;
         Cache = new LaggingObjects(Api);
@@ -73,6 +74,8 @@ public sealed class Harness : IDisposable
     public SimulatedSnapshots Snapshots { get; }
 
     public SimulatedRestores Restores { get; }
+
+    public SimulatedFolders Folders { get; }
 
     public SafetyInvariants Invariants { get; }
 
@@ -235,6 +238,7 @@ public sealed class Harness : IDisposable
         Kubelet.Tick();
         Members.Tick();
         Snapshots.Tick();
+        Folders.Tick();
         Restores.Tick();
         Archive?.Tick();
         Cache.Tick();

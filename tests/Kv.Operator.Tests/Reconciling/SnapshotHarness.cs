@@ -240,6 +240,8 @@ internal sealed class SnapshotHarness : IDisposable
         foreach (V1Job job in Api.All<V1Job>().Where(job => !SimulatedRestores.IsOfRestore(job)))
         {
             bool hasPod = Api.All<V1Pod>().Any(pod => pod.IsOwnedBy(job));
+            if (SimulatedFolders.Reads(job))
+                continue;
             if (!AreJobsStuck && !hasPod && job.Status?.Conditions is not { Count: > 0 })
                 Run(job);
         }

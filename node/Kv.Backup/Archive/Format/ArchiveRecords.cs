@@ -50,6 +50,11 @@ public sealed record TimelineRecord(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DataLink? Continues { get; init; }
 
+    /// <summary>The IDs from the members' <see cref="FoundingRecord"/>s, separated by commas. They tell apart two
+    /// clusters that were formed with the same cluster ID. Null if no member has reported one.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Foundings { get; init; }
+
     public ulong ParseClusterId() => Convert.ToUInt64(ClusterId, fromBase: 16);
 }
 

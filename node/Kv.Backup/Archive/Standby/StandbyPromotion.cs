@@ -75,7 +75,8 @@ public sealed class StandbyPromotion(IDisk disk, StandbyDirectory standby, Func<
         facts["leaseWaitSeconds"] = options.LeaseWaitSeconds;
         string result = facts.ToJsonString();
         var origin = new RestoreOrigin($"the standby of the cluster {record.Timeline.ClusterId}", Result: result);
-        stage.Commit(origin with { Link = LinkOf(record) }, writer.ClusterId);
+        DataLink link = LinkOf(record) with { FirstRevision = writer.FirstRevision };
+        stage.Commit(origin with { Link = link }, writer.ClusterId);
         return result;
     }
 

@@ -8,4 +8,7 @@ public sealed record ArchiveProgress(TimelineRecord Timeline, IReadOnlyList<Base
     /// <summary>Where the cluster's data came from, according to a member; null if no member knows. Unlike the link in
     /// the timeline's record, this one cannot be forged by writing to the archive.</summary>
     public DataLink? Origin { get; init; }
+
+    /// <summary>Whether a member has reported that it formed the cluster without any data.</summary>
+    public bool IsFoundedEmpty { get; init; }
 }

@@ -42,4 +42,8 @@ public sealed record ArchiverOptions
 
     /// <summary>Receives a line for each event that an operator may want to know of.</summary>
     public Action<string> Log { get; init; } = _ => { };
+
+    /// <summary>Turns public keys into the value of <see cref="Recipients"/>.</summary>
+    public static string JoinRecipients(IEnumerable<string> keys) =>
+        string.Join(',', keys.Select(each => each.Trim()).Distinct().Order(StringComparer.Ordinal));
 }

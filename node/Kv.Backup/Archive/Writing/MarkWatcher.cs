@@ -16,6 +16,9 @@ public sealed class MarkWatcher(ArchiveFolder folder, ArchiverOptions options)
     private volatile Finding? _finding;
     private volatile string? _unmarkedId;
 
+    /// <summary>Whether the marks are read for a cluster that is about to form without any data.</summary>
+    public bool IsFoundedEmpty { get; init; }
+
     /// <summary>The time between two steps.</summary>
     public TimeSpan Pause => new[] { options.Interval, PauseMax }.Min();
 
@@ -87,8 +90,7 @@ public sealed class MarkWatcher(ArchiveFolder folder, ArchiverOptions options)
         if (progress?.Origin?.GetRestoredIds().Contains(mark.ClusterId) == true)
             return true;
 
-        // A cluster that continues the successor's data has at least the revision that the successor has taken over.
-        bool lacksSuccessorsData = progress?.End.Mark.Revision < mark.Revision;
+        bool lacksSuccessorsData = progress?.IsFoundedEmpty ?? IsFoundedEmpty;
         return lacksSuccessorsData && mark.IsSignedFor(folder.Url, options.Recipients, options.Formats);
     }
 

@@ -8,9 +8,8 @@ internal sealed class TimelineLinker(ArchiveFolder folder, ArchiveContents conte
     private readonly DataHistory _history = new(contents);
 
     /// <param name="record">The new timeline, whose cause is final.</param>
-    /// <param name="first">The new timeline's first base.</param>
     /// <returns>Null if it is not known where the data came from.</returns>
-    public async Task<DataLink?> FindAsync(TimelineRecord record, BaseRecord first, CancellationToken token)
+    public async Task<DataLink?> FindAsync(TimelineRecord record, CancellationToken token)
     {
         TimelineRecord[] own =
         [
@@ -21,8 +20,12 @@ internal sealed class TimelineLinker(ArchiveFolder folder, ArchiveContents conte
         // Without Kubernetes, a restored cluster may have the ID of an earlier one.
         if (origin is not null && !own.Any(each => HasRecorded(each, origin)))
             return origin.Kind == LinkKind.Restore ? WithPromotionsOfPlace(record, origin) : origin;
-        if (own.Length == 0 || record.Origin == record.Number)
-            return await FindEmptyStartAsync(record, first, token);
+
+        // A member that reports no origin does not prove an empty start, because the restored member may be gone.
+        if (record.Origin == record.Number || (own.Length == 0 && record.Foundings is not null))
+            return await LinkEmptyStartAsync(token);
+        if (own.Length == 0)
+            return null;
 
         TimelineRecord previous = own[^1];
         bool isAfterGap = record.Cause is TimelineCause.Gap or TimelineCause.Damage;
@@ -50,9 +53,8 @@ internal sealed class TimelineLinker(ArchiveFolder folder, ArchiveContents conte
         };
     }
 
-    /// <summary>Returns a link to the cluster that wrote here before, if the new cluster certainly lacks its data. A
-    /// member that reports no origin does not prove that, because the member that was restored may be gone.</summary>
-    private async Task<DataLink?> FindEmptyStartAsync(TimelineRecord record, BaseRecord first, CancellationToken token)
+    /// <summary>Returns a link to the cluster that wrote here before; null if there is none.</summary>
+    private async Task<DataLink?> LinkEmptyStartAsync(CancellationToken token)
     {
         if (contents.Restorable is not [.., var newest])
             return null;
@@ -65,12 +67,6 @@ internal sealed class TimelineLinker(ArchiveFolder folder, ArchiveContents conte
         };
 
         // If the cluster before this one was empty too, the writes that matter are those of the one before that.
-        if (!window.HasWrites)
-            link = _history.EmptyStartOf(newest.Record) ?? link;
-
-        // An entry adds one revision at most, so only a restored or promoted cluster has more revisions than entries.
-        bool mayBeRestored = (ulong)first.Revision > first.Index;
-        bool isKnownEmpty = record.Origin == record.Number || (!mayBeRestored && first.Revision < link.Revision);
-        return isKnownEmpty ? link : null;
+        return window.HasWrites ? link : _history.EmptyStartOf(newest.Record) ?? link;
     }
 }

@@ -26,6 +26,9 @@ internal sealed class TimelineOpener(
         IReadOnlyList<HoldResponse> members = await hold(cancellationToken);
         string clusterId = $"{members[0].ClusterId:x}";
         DataLink? origin = members.Select(each => DataLink.TryParse(each.Origin)).FirstOrDefault(each => each != null);
+        string[] foundings = [.. members.Select(each => each.Founding).Where(each => each.Length > 0)];
+        ArchiveProgress WithPast(ArchiveProgress progress) =>
+            progress with { Origin = origin, IsFoundedEmpty = foundings.Length > 0 };
         doing($"reading {folder.Url}");
         ArchiveContents contents = await ArchiveContents.ReadAsync(folder, cancellationToken);
         var history = new DataHistory(contents);
@@ -51,8 +54,12 @@ internal sealed class TimelineOpener(
             if (last.Loss is { } loss)
                 options.Log($"some moments cannot be restored: {loss.Message}");
             LogEnd end = last.End with { Watched = WatchedOf(last) };
-            return new ArchiveProgress(parent.Record, last.Whole, end) { Origin = origin };
+            return WithPast(new ArchiveProgress(parent.Record, last.Whole, end));
         }
+
+        // Only the log itself outweighs a founding that the archive does not know, as of a founder that was away.
+        string[] known = parent?.Record!.ClusterId == clusterId ? parent.Record.Foundings?.Split(',') ?? [] : [];
+        bool isNewLife = foundings.Length > 0 && !foundings.Intersect(known).Any() && dead?.IsSameData != true;
 
         var record = new TimelineRecord(
             SealedFile.Version,
@@ -63,10 +70,14 @@ internal sealed class TimelineOpener(
             parent?.Number,
             dead?.Cause ?? TimelineCause.NewCluster,
             Began: default)
-        { Origin = parent?.Record!.Origin ?? 0 };
+        {
+            Origin = parent?.Record!.Origin ?? 0,
+            Foundings = DataLink.Join(isNewLife ? foundings : foundings.Concat(known)),
+        };
         var linker = new TimelineLinker(folder, contents, origin);
-        ArchiveProgress? begun = await BeginAsync(record, linker, last, dead, cancellationToken);
-        return begun is null ? null : begun with { Origin = origin };
+        bool KeepsData(BaseRecord first) => !isNewLife && MayHaveSameData(first, last, dead);
+        ArchiveProgress? begun = await BeginAsync(record, linker, WatchedOf(last), KeepsData, cancellationToken);
+        return begun is null ? null : WithPast(begun);
     }
 
     // Also considers the bases, because an earlier release, which does not record Watched, may have written the last
@@ -74,9 +85,10 @@ internal sealed class TimelineOpener(
     private static long WatchedOf(TimelineWindow? window) =>
         window is null ? 0 : Math.Max(window.End.Watched, window.Timeline.Bases.Max(each => each.Watched));
 
-    /// <summary>Whether the cluster still has the previous timeline's data. The cluster ID does not prove that, because
-    /// a cluster that is bootstrapped again without data may get the same ID.</summary>
-    private static bool HasSameData(BaseRecord first, TimelineWindow? last, DeadEnd? dead)
+    /// <summary>Whether the cluster's log allows that it still has the previous timeline's data. This decides only
+    /// where no founding does, as for a cluster whose founders are gone, or that an earlier release has formed.
+    /// </summary>
+    private static bool MayHaveSameData(BaseRecord first, TimelineWindow? last, DeadEnd? dead)
     {
         // An entry adds one revision at most, so only a restored or recovered cluster has more revisions than entries.
         if ((ulong)first.Revision > first.Index)
@@ -89,11 +101,19 @@ internal sealed class TimelineOpener(
         return first.Index >= known.Last && first.Term >= known.Term && first.Revision >= known.Mark.Revision;
     }
 
+    /// <summary>Dates a timeline's first base. If no key has changed since a promotion, the base has the state of that
+    /// moment, so the timeline begins where the replaced cluster's archive ends.</summary>
+    private static DateTime TimeOf(BaseRecord first, TimelineRecord record) =>
+        record is { Cause: TimelineCause.NewCluster, Continues: { Kind: LinkKind.Promotion, Time: { } promoted } link }
+        && link.FirstRevision == first.Revision && promoted < record.Began
+            ? promoted
+            : record.Began;
+
     private async Task<ArchiveProgress?> BeginAsync(
         TimelineRecord record,
         TimelineLinker linker,
-        TimelineWindow? last,
-        DeadEnd? dead,
+        long watched,
+        Func<BaseRecord, bool> keepsData,
         CancellationToken cancellationToken)
     {
         options.Log($"taking the first base of the timeline {record.Number}");
@@ -101,15 +121,15 @@ internal sealed class TimelineOpener(
         BaseRecord first = await _bases.TakeAsync(record.Id, record.ParseClusterId(), segment: 1, cancellationToken);
         long now = ClockCheck.TimeOf((await hold(cancellationToken))[0].UnixMilliseconds, options.Clock);
         record = record with { Began = ArchiveTime.ToTime(now) };
-        if (record.Parent is { } parent && !HasSameData(first, last, dead))
+        if (record.Parent is { } parent && !keepsData(first))
         {
             options.Log($"the cluster does not have the data of the timeline {parent}, so retention keeps it");
             record = record with { Origin = record.Number, Cause = TimelineCause.NewCluster };
         }
 
-        record = record with { Continues = await linker.FindAsync(record, first, cancellationToken) };
+        record = record with { Continues = await linker.FindAsync(record, cancellationToken) };
         options.Log($"the timeline {record.Number} begins ({record.Cause})");
-        first = first with { Of = record, Time = record.Began, Watched = WatchedOf(last) };
+        first = first with { Of = record, Time = TimeOf(first, record), Watched = watched };
         await _bases.RecordAsync(first, cancellationToken);
         string key = folder.TimelineKey(record.Number);
         if (await folder.CreateAsync(key, record, cancellationToken)

@@ -46,6 +46,11 @@ public sealed record DataLink(LinkKind Kind, string ClusterId)
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DateTime? Time { get; init; }
 
+    /// <summary>The revision with which a promoted cluster began; null for the other kinds, and before 11.0.0.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? FirstRevision { get; init; }
+
     /// <summary>The IDs of still earlier clusters from which the data was restored, separated by commas. They are
     /// repeated here because retention deletes old timelines together with their links.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

@@ -24,6 +24,9 @@ internal sealed class MemberWriter(IDisk disk, RestoreOptions options, MemberSta
 
     public ulong ClusterId => MemberIds.OfCluster(_members.Select(member => member.Id));
 
+    /// <summary>The revision with which the member begins. It is known once the member is written.</summary>
+    public long FirstRevision { get; private set; }
+
     public void Write(ReplayedFile replayed)
     {
         RewritePages(replayed);
@@ -65,6 +68,7 @@ internal sealed class MemberWriter(IDisk disk, RestoreOptions options, MemberSta
         options.Root?.AddTo(pages, write, ClusterId);
         RestoredAuthRevision.Raise(pages, write, options.MinAuthRevision);
         write.Commit();
+        FirstRevision = RestoredRevision.Read(pages);
     }
 
     // The cluster's ID comes from its first members, which may have been removed since.

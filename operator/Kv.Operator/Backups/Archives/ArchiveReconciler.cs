@@ -215,8 +215,10 @@ public sealed class ArchiveReconciler(
     private TimeSpan PollDelayOf(ClusterLayout layout, KeptPod kept, Assessment assessment)
     {
         bool isHandingOver = kept is { Current: not null, Predecessor: not null, Problem: null };
-        bool isStarting = assessment.Reason == Reasons.Starting && !layout.IsAsleep;
-        if (isStarting || isHandingOver)
+        bool hasMembers = !layout.IsAsleep && layout.Cluster.Status.ClusterId is not null;
+        bool isStarting = assessment.Reason == Reasons.Starting && hasMembers;
+        bool isWaking = layout.Cluster.Status.Hibernation?.Step == nameof(HibernationStep.Waking);
+        if (isStarting || isHandingOver || isWaking)
             return WhileStarting;
         return assessment.IsTrue ? defaults.Pace.BetweenPolls(Heartbeat) : Heartbeat;
     }
@@ -345,10 +347,14 @@ public sealed class ArchiveReconciler(
     /// has answered it.</summary>
     private void RecordSourceNotice(V1KvCluster cluster, KvArchiveStatus status, ArchiverReport? report)
     {
+        // A mark can appear while no archiver runs, so a cluster that wakes must look again.
+        bool isAsleep = cluster.Status.Hibernation?.Step == nameof(HibernationStep.Asleep);
+        if (isAsleep && report is null && status.Replaced == false)
+            status.Replaced = null;
         bool isOfAnother = report?.ClusterId is { } id && id != cluster.Status.ClusterId;
         if (report?.Replaced is not { } isReplaced || isOfAnother)
             return;
-        status.Replaced = isReplaced ? true : null;
+        status.Replaced = isReplaced;
         status.ReplacedAt = isReplaced ? status.ReplacedAt ?? clock.GetUtcNow().UtcDateTime : null;
 
         // An archiver that has restarted may need a running member to confirm the successor again, but the members of a
@@ -411,6 +417,8 @@ public sealed class ArchiveReconciler(
             { Until: null } => NotReady(
                 Reasons.Starting,
                 "The archiver is starting: it is reading the existing archive, or taking a snapshot."),
+            null when until is null && cluster.Status?.ClusterId is null =>
+                NotReady(Reasons.Starting, "The archiver starts once the cluster has formed."),
             null when until is null => NotReady(Reasons.Starting, "The archiver has not answered on port 2381."),
             null when !isRecent => NotReady(
                 Reasons.Behind,

@@ -115,15 +115,14 @@ internal static class PromotionSteps
         ? new RestoreStep(RestorePhase.AwaitingConfirmation, $"The plan is confirmed. {awaited}")
         : new RestoreStep(RestorePhase.Switching, "The standby is being promoted. That cannot be called off.");
 
-    /// <summary>Keeps the KvRestore of a switchover (the planned promotion of a standby site) in the phase Switching
-    /// after the first member has started on the standby's data, until clients can write to the promoted
-    /// cluster.</summary>
-    /// <returns>The step that reports the wait; null if the KvRestore is not a switchover, or if the cluster takes
+    /// <summary>Keeps the KvRestore of a promotion in the phase Switching after the first member has started on the
+    /// standby's data, until clients can write to the promoted cluster.</summary>
+    /// <returns>The step that reports the wait; null if the KvRestore is not a promotion, or if the cluster takes
     /// writes.</returns>
     public static RestoreStep? AwaitWrites(RestoreContext context)
     {
         bool takesWrites = context.View.LeaderAnswer is not null && !PromotionRules.HasPromotionSeal(context.View);
-        if (SealRequest.IdOf(context.Restore) is null || takesWrites)
+        if (context.From.Standby is null || takesWrites)
             return null;
         string step = context.Layout.Cluster.Status.Message ?? "";
         return new RestoreStep(RestorePhase.Switching, $"The promoted cluster takes no writes yet. {step}");

@@ -80,8 +80,17 @@ internal static class RestoreAdmission
             return RestoreChecks.IsSealed;
         if (context.From.Standby is not null)
             return PromotionSteps.WhyRefused(context);
-        if (view is { HasFormed: false, Observed.Record.Recovery: null } && context.From.OldVolumes is null)
+
+        // A new cluster that waits beside the backups of an earlier one has no data to lose.
+        if (view.Observed.Past?.Mark is { Stops: true })
+            return "A standby has replaced the earlier cluster. The cluster's status says what to do.";
+        bool isWaiting = view.Observed.Past is { IsAwaited: true } && PastRules.HoldFirstMember(view) is not null;
+        if (view is { HasFormed: false, Observed.Record.Recovery: null } && context.From.OldVolumes is null &&
+            !isWaiting)
+        {
             return "The cluster has not formed. To start it from a backup, set spec.bootstrap.fromSnapshot.";
+        }
+
         if (view.Quorum.Holds && RestoreReader.NeedsQuorumLoss(restore))
             return "The cluster has quorum and needs no recovery.";
 

@@ -168,7 +168,8 @@ internal static class RestorePlans
     private static PlanSummary Complete(RestoreContext context, PlanSummary summary, KvRestoreBasis basis)
     {
         bool isRestore = context.From.Standby is null;
-        bool hasOtherSite = context.Layout.IsStandby || context.View.Desired.SourceNotice is not null;
+        bool hasOtherSite = context.Layout.IsStandby || context.View.Desired.SourceNotice is not null ||
+            context.View.Observed.Past?.Mark is not null;
         bool mayHaveStandbys = isRestore && !hasOtherSite && context.Layout.ArchiveDestination is not null;
         string? readAsOf = context.Restore.Status.Basis?.BucketAsOf is { } time
             ? $"The bucket was read as it was before {time}."
@@ -188,6 +189,17 @@ internal static class RestorePlans
     private static PlanSummary OfBackup(
         RestoreContext context, string result, long? revision, string? clusterId, string? warning)
     {
+        if (context.View.Observed.Past is { IsAwaited: true })
+        {
+            return new PlanSummary(
+                $"The restore leads to {result}.",
+                "Only the earlier cluster's writes that this backup lacks. The present cluster has not served yet.",
+                "All backups.")
+            {
+                Warnings = [warning],
+            };
+        }
+
         long? lost = context.ClusterRevision - revision;
         string count = clusterId == context.Layout.Cluster.Status.ClusterId && lost >= 0
             ? $" ({lost} revision{(lost == 1 ? "" : "s")} so far)"

@@ -232,6 +232,9 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         await _placer.PlaceAsync(pod, layout, observation, create.Avoids, cancellationToken);
         AddVolumePreparation(pod, layout, observation, create);
         TokenReset.AddTo(pod, layout, observation.Observed.Record.Recovery, observation.Observed.Now);
+        OpeningVariables.AddPendingSeal(pod, layout.Cluster.Status);
+        if (OpeningVariables.EnablesAuth(layout, create.Start, observation.Observed.Record.Recovery))
+            await OpeningVariables.AddAuthAsync(client, pod, layout, cancellationToken);
         if (RevocationMount.Fits(pod))
         {
             var register = new RegisterSecret(client, layout);

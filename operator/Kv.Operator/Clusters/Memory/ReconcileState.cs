@@ -54,6 +54,8 @@ public sealed class ReconcileState
 
     public RolloutCheck RolloutCheck { get; } = new();
 
+    public PastCheck PastCheck { get; } = new();
+
     public ClientNames Clients { get; } = new();
 
     public OldCertificateWatch OldCertificates { get; } = new();

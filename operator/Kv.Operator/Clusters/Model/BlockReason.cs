@@ -29,6 +29,8 @@ public enum BlockReason
     EtcdIsAnother,
     EtcdMismatch,
     ResumeUncertain,
+    EarlierLife,
+    BackupsUnreadable,
     TlsChangeRefused,
     HibernationBlocked,
     Sealed,

@@ -55,6 +55,13 @@ public sealed record DesiredCluster
     /// such notice.</summary>
     public SeenSourceNotice? SourceNotice { get; init; }
 
+    /// <summary>Whether the cluster has an archive, and its archiver has yet to say whether a mark stops the cluster.
+    /// </summary>
+    public bool AwaitsMark { get; init; }
+
+    /// <summary>Whether the cluster has an archive, and the status shows no timeline of it yet.</summary>
+    public bool AwaitsFirstBase { get; init; }
+
     /// <summary>Whether the members must stop because a promoted standby has replaced this cluster, although
     /// spec.hibernated does not ask for that.</summary>
     public bool StopsItself { get; init; }

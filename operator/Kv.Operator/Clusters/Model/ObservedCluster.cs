@@ -61,6 +61,10 @@ public sealed record ObservedCluster
     /// null if it can be, or if none is needed.</summary>
     public string? SnapshotProblem { get; init; }
 
+    /// <summary>What the backup folders say about an earlier cluster of this name; null if the cluster has formed, or
+    /// has no folder to read.</summary>
+    public ObservedPast? Past { get; init; }
+
     /// <summary>The KvRestores that a user has confirmed, and that have not ended or been withdrawn.</summary>
     public IReadOnlyList<ObservedRestore> Restores { get; init; } = [];
 

@@ -74,6 +74,10 @@ public sealed record ObservedVolume(string Member, string Uid, string Version)
     /// deleted. It is null for other volumes, and as soon as a member may have run on this volume.</summary>
     public string? PreparedFor { get; init; }
 
+    /// <summary>The note that the source of a promotion has yet to be marked as replaced; null if there is none.
+    /// </summary>
+    public string? Replaces { get; init; }
+
     /// <summary>The value of the annotation that identifies this claim as the volume of a standby, which replays
     /// another cluster's log onto it. The value may say how far that replay has come. It is null for any other
     /// volume.</summary>

@@ -100,6 +100,13 @@ public sealed record PlanTimeouts
     /// is reported as it would be for any other cluster.</summary>
     public TimeSpan WakeDeadline { get; init; } = TimeSpan.FromMinutes(5);
 
+    /// <summary>How long a cluster whose data is known waits to learn whether a standby has replaced it, before its
+    /// members start anyway.</summary>
+    public TimeSpan MarkWait { get; init; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>How long a promoted cluster holds back its writes while its own archive has not begun.</summary>
+    public TimeSpan FirstBaseWait { get; init; } = TimeSpan.FromSeconds(15);
+
     /// <summary>How long the restored cluster's first member may take to start, counted from when the restore began to
     /// replace the old cluster. After this time, the restore brings the old cluster back. A member whose process is
     /// running gets four times as long, so that it can load a large database.</summary>

@@ -104,6 +104,10 @@ public static class ClusterPlan
         // members.
         new("sleep", ProgressReason.Hibernated, HibernationRules.Sleep),
 
+        // Waits briefly for the archiver to look for a mark, before "wake" or "recreate pod" start the members of a
+        // cluster that a standby may have replaced while it was stopped.
+        new("read mark", ProgressReason.Waking, PastRules.AwaitMark),
+
         // Starts the members after a hibernation. This rule precedes "wait for quorum", so that a slow start is not
         // reported as a loss of quorum.
         new("wake", ProgressReason.Waking, HibernationRules.Wake),

@@ -19,9 +19,9 @@ internal sealed class MemberPreparer(
 {
     /// <summary>Does the work that needs the members' answers, but must precede the choice of an action. Sends the
     /// members their quotas for key prefixes and whether they are preferred as the leader, asks them for the clients
-    /// that a CA rotation waits for, and runs the Job that tries a new image and new flags.</summary>
-    /// <returns>The observation, with the result of the Job that tries a new image and new flags before a member gets
-    /// them.</returns>
+    /// that a CA rotation waits for, and runs the Jobs that try a new image and new flags, or that read the backup
+    /// folders of a new cluster.</summary>
+    /// <returns>The observation, with the results of those Jobs.</returns>
     public async Task<Observation> PrepareAsync(
         Preparation preparation, Observation observation, ReconcileState state, CancellationToken token)
     {
@@ -37,6 +37,8 @@ internal sealed class MemberPreparer(
 
         var context = new PlanContext(preparation.Desired, observation.Observed);
         ObservedCluster observed = await state.RolloutCheck.AdvanceAsync(client, clock, layout, context, token);
+        context = new PlanContext(preparation.Desired, observed);
+        observed = await state.PastCheck.AdvanceAsync(client, clock, layout, context, token);
         return observation with { Observed = observed };
     }
 }

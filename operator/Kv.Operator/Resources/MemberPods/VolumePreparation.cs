@@ -87,7 +87,7 @@ public static class VolumePreparation
             $"--message-file={MessageFile}",
         ];
         V1Container container = Add(pod, PromoteContainer, [.. command]);
-        V1EnvVar[] switchoverVariables = recovery.Seal is null ? [] : SwitchoverVariables(layout);
+        V1EnvVar[] switchoverVariables = PromotionVariables(layout, isPlanned: recovery.Seal is not null);
         V1EnvVar[] revisionFloor = RevisionFloorVariables(recovery.NewRevision);
         container.Env = [.. container.Env!, .. RootLogin(layout), .. revisionFloor, .. switchoverVariables];
         PlaceLog(pod);
@@ -229,14 +229,16 @@ public static class VolumePreparation
             ? login.Variables("KV_RESTORE_ROOT_USER", "KV_RESTORE_ROOT_PASSWORD", isOptional: false)
             : [];
 
-    /// <summary>Returns the settings with which the planned promotion of a standby (a switchover) starts the first
-    /// member: writes stay blocked at first, and leases get time for their clients to move. The settings are
-    /// environment variables, because the image of an earlier release would reject unknown flags.</summary>
-    private static V1EnvVar[] SwitchoverVariables(ClusterLayout layout) =>
-    [
-        new() { Name = "KV_PROMOTE_SEALED", Value = "true" },
-        new() { Name = "KV_PROMOTE_LEASE_WAIT", Value = $"{layout.LeaseWaitSeconds}s" },
-    ];
+    /// <summary>Returns the settings with which a promotion starts the first member: writes stay blocked at first, and
+    /// after a switchover, leases get time for their clients to move. A forced promotion blocks writes only for the
+    /// sake of its archive.</summary>
+    private static V1EnvVar[] PromotionVariables(ClusterLayout layout, bool isPlanned)
+    {
+        V1EnvVar startsSealed = new() { Name = "KV_PROMOTE_SEALED", Value = "true" };
+        if (isPlanned)
+            return [startsSealed, new() { Name = "KV_PROMOTE_LEASE_WAIT", Value = $"{layout.LeaseWaitSeconds}s" }];
+        return layout.ArchiveDestination is null ? [] : [startsSealed];
+    }
 
     private static V1EnvVar[] RevisionFloorVariables(long revision) => revision > 0
         ? [new V1EnvVar { Name = RevisionFloor.Variable, Value = revision.ToString(CultureInfo.InvariantCulture) }]

@@ -127,8 +127,14 @@ public static class DesiredStateReader
         bool knowsSuccessor = notice is not null && status.Archive?.ReplacedBy is not null;
         bool isStoppedByNotice = knowsSuccessor && seal is not null;
         bool stopsItself = !desired.IsHibernated && (isStoppedByNotice || becomesStandby);
+
+        // A mark that stops the cluster leads to a seal, which the members must know of when they start.
+        bool hasArchive = layout.ArchiveDestination is not null;
+        bool knowsMark = status.Archive?.Replaced == false || seal is not null || status.Seal?.Step == SealStep.Lifting;
         return desired with
         {
+            AwaitsMark = hasArchive && !knowsMark,
+            AwaitsFirstBase = hasArchive && status.Archive?.Timeline is null,
             IsStandby = layout.IsStandby,
             SetAside = RecordConverter.ParseId(layout.Spec.Standby?.SetAside),
             Seal = seal,

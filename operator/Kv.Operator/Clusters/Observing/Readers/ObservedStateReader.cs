@@ -169,6 +169,7 @@ public static class ObservedStateReader
             IsStale = Has(Names.Removed) || Has(Names.Fenced),
             FencedBy = ParseNumber(claim.GetAnnotation(Names.Fenced)),
             PreparedFor = claim.GetAnnotation(Names.PreparedFor),
+            Replaces = claim.GetAnnotation(Names.Replaces),
             StandbyNote = claim.GetAnnotation(Names.Standby),
             Voters = claim.GetAnnotation(Names.Voters)?.Split(',', StringSplitOptions.RemoveEmptyEntries) ?? [],
             HasDefaultMemory = claim.GetAnnotation(Names.DefaultMemory) == "true",

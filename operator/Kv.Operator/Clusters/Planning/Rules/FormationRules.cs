@@ -71,7 +71,7 @@ public static class FormationRules
             }
 
             int serial = context.NextFreeSerial();
-            return new ClusterAction.Join(
+            return PastRules.HoldFirstMember(context) ?? new ClusterAction.Join(
                 context.Desired.MemberName(serial), serial, IsSeed: true, "It is the cluster's first member.");
         }
 
@@ -88,7 +88,8 @@ public static class FormationRules
             return correction;
         if (seed.Pod is null)
         {
-            return new ClusterAction.CreatePod(
+            // The past is checked again, because spec.bootstrap may have been removed since the member was recorded.
+            return PastRules.HoldFirstMember(context) ?? new ClusterAction.CreatePod(
                 seed.Name, PodStart.FormCluster, "", "The first member forms the cluster.");
         }
 

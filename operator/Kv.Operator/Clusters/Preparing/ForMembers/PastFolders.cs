@@ -1,0 +1,170 @@
+using System.Text.Json.Nodes;
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
+using Kv.Operator.Backups.Destinations;
+using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Model;
+using Kv.Operator.Resources;
+using Kv.Operator.Resources.Jobs;
+
+namespace Kv.Operator.Clusters.Preparing.ForMembers;
+
+/// <summary>Chooses the backup folders that a new cluster must read before it starts, and interprets what they hold.
+/// </summary>
+internal sealed class PastFolders
+{
+    /// <summary>A snapshot is dated when its upload ends, so it has later writes than the archive only if it is
+    /// clearly newer than the archive's end.</summary>
+    private static readonly TimeSpan SnapshotLead = TimeSpan.FromMinutes(15);
+
+    /// <summary>How long a Job may be unable to start before the status gives the cause.</summary>
+    private static readonly TimeSpan UsualStart = TimeSpan.FromSeconds(30);
+
+    private readonly ClusterLayout _layout;
+
+    /// <summary>Whether a person has chosen the cluster's data, so that only a mark can hold the cluster back.
+    /// </summary>
+    private readonly bool _isChosen;
+
+    /// <param name="isCopy">Whether the cluster starts from a copied volume.</param>
+    public PastFolders(ClusterLayout layout, bool isCopy)
+    {
+        KvClusterSpec spec = layout.Spec;
+        (_layout, _isChosen) = (layout, isCopy || spec.Bootstrap is not null || spec.Storage.ResumeFrom == "None");
+        List<PastFolder> all = [];
+        if (layout.ArchiveDestination is { } archive && (spec.Bootstrap is null || RestoresOwnBackup(layout)))
+            all.Add(new(new BackupFolder(layout, archive) { ServiceAccountName = spec.Archive!.ServiceAccountName }));
+        SnapshotDestination?[] ofSnapshots = _isChosen ? [] : [spec.Snapshots?.Destination, spec.Snapshots?.CopyTo];
+        all.AddRange(ofSnapshots.OfType<SnapshotDestination>()
+            .Select(each => new PastFolder(new BackupFolder(layout, each)) { HasSnapshots = true }));
+        All = all;
+    }
+
+    /// <summary>The archive comes first, and the copies of the snapshots come last.</summary>
+    public IReadOnlyList<PastFolder> All { get; }
+
+    /// <param name="outcomes">The state of each folder's Job, in the order of <see cref="All"/>.</param>
+    /// <param name="isLate">Whether a cluster whose data is chosen has waited long enough for its mark.</param>
+    public ObservedPast Judge(IReadOnlyList<FolderOutcome?> outcomes, bool isLate)
+    {
+        (PastFolder Folder, FolderOutcome? Outcome)[] folders = [.. All.Zip(outcomes)];
+        ArchiveResult? archive = All[0].HasSnapshots ? null : JobResult.Parse<ArchiveResult>(outcomes[0]?.Output);
+        EarlierMark? mark = archive is { Replaced: true }
+            ? new EarlierMark($"{All[0].Url.TrimEnd('/')}/replaced/", Stops: archive.ReplacedBy is not null)
+            : null;
+        bool isPending = folders.Any(each => each.Outcome?.Output is null && FailureOf(each) is null);
+        if (_isChosen)
+            return new ObservedPast { IsPending = isPending && !isLate, Mark = mark };
+
+        // A folder that cannot be read does not hide what the others hold, but it may have later writes.
+        string? failure = folders.Select(FailureOf).FirstOrDefault(each => each is not null);
+        EarlierBackup? backup = NewestOf(archive, folders.Where(each => each.Folder.HasSnapshots));
+        if (backup is not null && failure is not null)
+            backup = backup with { Description = $"{backup.Description}. {failure.TrimEnd('.')}" };
+        return new ObservedPast
+        {
+            IsPending = isPending,
+            Failure = backup is null ? failure : null,
+            Backup = backup,
+            Mark = mark,
+            EmptyCommand = Patch(new JsonObject { ["storage"] = new JsonObject { ["resumeFrom"] = "None" } }),
+        };
+    }
+
+    /// <summary>Whether spec.bootstrap reads this cluster's own folder. Data from elsewhere may be that of the site
+    /// which has written the mark, and the mark does not concern that data.</summary>
+    private static bool RestoresOwnBackup(ClusterLayout layout)
+    {
+        SnapshotSource? source = layout.Spec.Bootstrap?.FromSnapshot;
+        return source is { Archive: { } moment }
+            ? IsOwn(moment.Destination, moment.Namespace, moment.Cluster, layout.ArchiveDestination)
+            : source is { Newest: { } newest } &&
+                IsOwn(newest.Destination, newest.Namespace, newest.Cluster, layout.Spec.Snapshots?.Destination);
+
+        bool IsOwn(SnapshotDestination read, string? @namespace, string? name, SnapshotDestination? own) =>
+            own is not null && AllowedDestinations.Describe(read) == AllowedDestinations.Describe(own) &&
+            (@namespace ?? layout.Namespace, name ?? layout.Name) == (layout.Namespace, layout.Name);
+    }
+
+    private static string? FailureOf((PastFolder Folder, FolderOutcome? Outcome) read)
+    {
+        string? cause = read.Outcome switch
+        {
+            { Failure: { } failure } => failure.Message,
+            { Delay: { } delay } late when late.Age >= UsualStart => delay,
+            { Output: { } output } when JobResult.Parse<JsonObject>(output) is null => "The Job's result is invalid",
+            _ => null,
+        };
+        string place = FolderJobs.PlaceOf(read.Folder.Folder.Destination);
+        return cause is null ? null : $"{place}cannot be read: {cause.TrimEnd('.')}.";
+    }
+
+    private EarlierBackup? NewestOf(
+        ArchiveResult? archive, IEnumerable<(PastFolder Folder, FolderOutcome? Outcome)> ofSnapshots)
+    {
+        // A copy is written after its original, so it counts only if the first folder has no snapshot.
+        (PastFolder? folder, SnapshotResult? snapshots) = ofSnapshots
+            .Select(each => (each.Folder, Result: JobResult.Parse<SnapshotResult>(each.Outcome?.Output)))
+            .FirstOrDefault(each => each.Result?.Count > 0);
+        if (archive is { EarlierLife: { } life } && !(snapshots?.Time > archive.Until + SnapshotLead))
+        {
+            return new EarlierBackup(
+                $"its archive ends with revision {life.UntilRevision} at {life.Until:u}",
+                $"kubectl kv restore {_layout.Name} -n {_layout.Namespace} --to latest --timeline {life.Timeline}");
+        }
+
+        if (folder is null)
+            return null;
+        var source = new NewestSnapshot { Destination = folder.Folder.Destination };
+        var newest = new JsonObject { ["newest"] = KubernetesJson.SerializeToNode(source) };
+        return new EarlierBackup(
+            $"its newest snapshot is {SnapshotStorage.LocationOf(snapshots!.Location!)}, from {snapshots.Time:u}",
+            Patch(new JsonObject { ["bootstrap"] = new JsonObject { ["fromSnapshot"] = newest } }));
+    }
+
+    // JSON escapes an apostrophe, so the patch cannot end the shell's quotes.
+    private string Patch(JsonObject spec) =>
+        $"kubectl patch kvcluster {_layout.Name} -n {_layout.Namespace} --field-manager=kv-admin --type merge " +
+        $"-p '{new JsonObject { ["spec"] = spec }.ToJsonString()}'";
+
+    /// <summary>The output of <c>kv-node archive inspect</c>.</summary>
+    private sealed record ArchiveResult(
+        KvTimelineStatus? EarlierLife, DateTime? Until, bool Replaced, string? ReplacedBy);
+
+    /// <summary>The output of <c>kv-node snapshot latest</c>.</summary>
+    private sealed record SnapshotResult(int Count, string? Location, DateTime? Time);
+}
+
+/// <summary>A folder that a new cluster reads before it starts: that of its archive, or one with snapshots.</summary>
+internal sealed record PastFolder(BackupFolder Folder)
+{
+    /// <summary>The Job reads only the files' names and headers, but an archive can have millions of files.</summary>
+    private static readonly TimeSpan RunMax = TimeSpan.FromHours(1);
+
+    public bool HasSnapshots { get; init; }
+
+    public string Url => HasSnapshots ? Folder.Url : SnapshotStorage.ArchiveUrlOf(Folder.Layout, Folder.Destination);
+
+    /// <summary>Builds the Job that reads the folder. Its name changes with its settings and credentials, so that a
+    /// correction takes effect at once.</summary>
+    public async Task<V1Job> BuildJobAsync(IKubernetesClient client, CancellationToken token)
+    {
+        // The command for archives is new in release 11, and reads the archives of all releases.
+        ImageRules images = Folder.Layout.Images;
+        string image = Releases.OfImage(images.ForJobs)?.Major < 11 ? images.Default : images.ForJobs;
+        DestinationState state = await DestinationState.ReadAsync(client, Folder, token);
+        string name = $"past-{ShortHash.Of($"{Folder.Layout.Uid} {Url} {state.Hash} {image}")}"[..12];
+        if (HasSnapshots)
+            return Folder.SnapshotCommand(name, "latest");
+
+        IEnumerable<string> keys = state.Recipients.Select(each => $"--recipient={each}");
+        V1Job job = Folder.Job(name, ["archive", "inspect", $"--from={Url}", .. keys]);
+        V1Container container = job.Spec.Template.Spec.Containers[0];
+        (container.Image, container.ImagePullPolicy) = (image, Folder.Layout.PullPolicyOf(image));
+        JobDeadline.Set(job, JobDeadline.ShortStartMax, RunMax);
+        return job;
+    }
+}
