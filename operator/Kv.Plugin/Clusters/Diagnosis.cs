@@ -129,6 +129,7 @@ internal static class Diagnosis
     private static string? ChooseCommand(ClusterView cluster, string reason, string message) => reason switch
     {
         Reasons.NotAllowed when QuotesAdmissionPolicy(message) => cluster.EditCommand,
+        Reasons.EarlierLife => null, // Its message has the commands.
         Reasons.Replaced when cluster.IsAsleep => SiteHints.CommandToFollowFrom(cluster),
         Reasons.SourceReplaced => SiteHints.CommandToFollowSuccessor(cluster),
         Reasons.SourceRestored or Reasons.SourceRebuilt or Reasons.OtherCluster or Gap when cluster.IsStandby =>

@@ -31,7 +31,7 @@ internal static class NextCommands
         {
             _ when CuredInSpec.Contains(reason) => $"kubectl edit kvcluster {cluster} {Kubectl.ManagerFlag}",
             Reasons.RecoveryRefused => $"kubectl annotate kvcluster {cluster} {Kubectl.ManagerFlag} {Names.Recover}-",
-            Reasons.DataLost or Reasons.UpgradeSnapshotFailed => $"kubectl kv backups {cluster}",
+            Reasons.DataLost or Reasons.UpgradeSnapshotFailed or Reasons.EarlierLife => $"kubectl kv backups {cluster}",
             Reasons.Sealed => $"kubectl kv switchover {cluster} --to-context OTHER-SITE",
             Reasons.Replaced => $"kubectl kv hibernate {cluster}",
             Reasons.QuorumLost or Reasons.QuorumAtRisk or Reasons.MemberDown or Reasons.MemberReplacing =>

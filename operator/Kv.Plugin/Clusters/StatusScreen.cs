@@ -276,11 +276,24 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
                 $"{(problem.IsSerious ? "Fault" : "Warning")}: {problem.Reason}",
                 problem.IsSerious ? Tone.Bad : Tone.Warning);
             if (problem.Message.Length > 0)
-                screen.Line(problem.Message, indent: 2);
+                WriteMessage(problem);
             if (problem.Advice.Length > 0)
                 screen.Line($"What to do: {problem.Advice}", Tone.Strong, indent: 2);
             if (problem.Command is { } command)
                 screen.Command(command);
+        }
+    }
+
+    /// <summary>The messages of a new cluster that waits have commands on lines of their own.</summary>
+    private void WriteMessage(Problem problem)
+    {
+        bool hasCommands = problem.Reason is Reasons.EarlierLife or Reasons.BackupsUnreadable;
+        foreach (string line in hasCommands ? problem.Message.Split('\n') : [problem.Message])
+        {
+            if (hasCommands && line.StartsWith("kubectl ", StringComparison.Ordinal))
+                screen.Command(line.Replace($"-n {cluster.Namespace}", cluster.Scope, StringComparison.Ordinal));
+            else
+                screen.Line(line, indent: 2);
         }
     }
 

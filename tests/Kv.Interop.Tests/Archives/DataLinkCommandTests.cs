@@ -51,6 +51,33 @@ public sealed class DataLinkCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task A_cluster_that_begins_empty_finds_its_earlier_life_and_its_mark_whatever_its_revision()
+    {
+        string recipient = $"--recipient={await CreateKeyAsync(_folder["key"])}";
+        string[] inspect = ["inspect", $"--from={East}", recipient];
+        Assert.Equal("{\"replaced\":false}", (await ArchiveAsync(inspect)).MustSucceed().Output.Trim());
+        string firstId;
+        await using (NodeProcess first = await NodeProcess.StartAsync(NodeProgram.Ours, new(_folder["first"])))
+        await using (ArchiverProcess archiver = StartArchiver(first, East, "--owner=first", recipient))
+        {
+            await CtlAsync(first, "put a kept");
+            firstId = (string)(await archiver.UntilAsync(revision: 2))["clusterId"]!;
+        }
+
+        JsonElement life = Json(await ArchiveAsync(inspect)).GetProperty("earlierLife");
+        Assert.Equal((1, 2), (life.GetProperty("timeline").GetInt32(), life.GetProperty("untilRevision").GetInt32()));
+        string[] mark = ["mark-replaced", $"--from={East}", $"--identity={_folder["key"]}", $"--cluster-id={firstId}"];
+        (await ArchiveAsync([.. mark, "--replaced-by=b0b", "--at-revision=2"])).MustSucceed();
+        Assert.Equal("b0b", Json(await ArchiveAsync(inspect)).GetProperty("replacedBy").GetString());
+
+        await using NodeProcess second = await NodeProcess.StartAsync(NodeProgram.Ours, new(_folder["second"]));
+        foreach (int value in Enumerable.Range(0, 3))
+            await CtlAsync(second, $"put a {value}");
+        await using ArchiverProcess later = StartArchiver(second, East, "--owner=second", recipient);
+        await later.UntilAsync(status => (string?)status["replacedBy"] == "b0b");
+    }
+
+    [Fact]
     public async Task A_promoted_cluster_undoes_and_lists_changes_from_before_the_promotion()
     {
         var settings = new NodeSettings(_folder["standby"]);

@@ -25,9 +25,19 @@ public sealed class InheritedMarkTests : IDisposable
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(MarkedRevision + 1000)]
+    public async Task A_mark_stops_a_cluster_that_was_installed_empty(long revision) =>
+        Assert.Equal(Successor, await LookAsync(Archive.Url, revision, origin: null, isFoundedEmpty: true));
+
     [Fact]
-    public async Task A_mark_stops_a_cluster_that_was_installed_empty() =>
-        Assert.Equal(Successor, await LookAsync(Archive.Url, revision: 1, origin: null));
+    public async Task A_mark_stops_a_cluster_whose_members_were_restored_from_an_older_life_in_the_folder()
+    {
+        DataLink older = Restore with { ClusterId = "d", Url = Archive.Url };
+
+        Assert.Equal(Successor, await LookAsync(Archive.Url, MarkedRevision + 1000, older));
+    }
 
     [Fact]
     public async Task A_mark_stops_a_cluster_whose_members_were_restored_from_the_marked_one() =>
@@ -37,7 +47,7 @@ public sealed class InheritedMarkTests : IDisposable
     [InlineData(1)]
     [InlineData(MarkedRevision + 1000)]
     public async Task A_mark_that_was_copied_from_another_folder_only_warns(long revision) =>
-        Assert.Null(await LookAsync("s3://bucket/another/", revision, origin: null));
+        Assert.Null(await LookAsync("s3://bucket/another/", revision, origin: null, isFoundedEmpty: true));
 
     [Fact]
     public async Task The_old_mark_of_a_site_that_was_promoted_back_only_warns() =>
@@ -56,8 +66,10 @@ public sealed class InheritedMarkTests : IDisposable
     /// <param name="signedFor">The URL of the archive for which the mark was signed.</param>
     /// <param name="revision">The revision of the running cluster.</param>
     /// <param name="origin">What the running cluster's members say about its origin.</param>
+    /// <param name="isFoundedEmpty">Whether they say that they have formed it without data.</param>
     /// <returns>The successor for which the running cluster stops; null if it only warns.</returns>
-    private async Task<string?> LookAsync(string signedFor, long revision, DataLink? origin)
+    private async Task<string?> LookAsync(
+        string signedFor, long revision, DataLink? origin, bool isFoundedEmpty = false)
     {
         string recipient = await CreateKeyAsync(_folder["key"]);
         string identity = await File.ReadAllTextAsync(_folder["key"], Token);
@@ -81,7 +93,8 @@ public sealed class InheritedMarkTests : IDisposable
         var start = new BaseRecord(SealedFile.Version, second.Id, "", 1, 1, revision, DateTime.UnixEpoch, "", 0, 1);
         var options = new ArchiverOptions { Owner = second.Owner, Recipients = recipient, Formats = Formats };
         var watcher = new MarkWatcher(Archive, options);
-        await watcher.StepAsync(new ArchiveProgress(second, [start], LogEnd.Of(start)) { Origin = origin }, Token);
+        var progress = new ArchiveProgress(second, [start], LogEnd.Of(start));
+        await watcher.StepAsync(progress with { Origin = origin, IsFoundedEmpty = isFoundedEmpty }, Token);
         Assert.True(watcher.IsReplaced);
         return watcher.ReplacedBy;
     }

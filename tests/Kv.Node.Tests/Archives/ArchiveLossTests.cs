@@ -260,6 +260,32 @@ public sealed class ArchiveLossTests
         Assert.Contains("has come back without its data", refusal.Message, StringComparison.Ordinal);
     }
 
+    /// <summary>The new log is longer than the lost one, and its beginning is gone, so only the founding tells the two
+    /// clusters apart.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Retention_keeps_a_lost_cluster_whose_successor_has_outgrown_it_with_the_same_ID(bool isLost)
+    {
+        await using var world = new ArchiveWorld(founders: 1);
+        world.Options =
+            world.Options with { KeepFor = TimeSpan.FromSeconds(20), BaseInterval = TimeSpan.FromSeconds(10) };
+        await WriteAsync(world, rounds: 3);
+        await world.KillAsync();
+
+        if (isLost)
+            world.Cluster.StartEmpty(seed: 2);
+        world.Cluster.HeldBytes = 0;
+        await world.Cluster.HoldAsync(0, wantsMarks: false, TestContext.Current.CancellationToken);
+        for (int put = 0; put < 400; put++)
+            world.Cluster.Put("other", bytes: 2000);
+        world.Cluster.HeldBytes = 1 << 30;
+        await WriteAsync(world, rounds: 12);
+
+        Assert.Equal(isLost ? TimelineCause.NewCluster : TimelineCause.Gap, world.Progress!.Timeline.Cause);
+        Assert.Equal(isLost, (await world.OpenAsync()).Windows.Any(each => each.Timeline.Number == 1));
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

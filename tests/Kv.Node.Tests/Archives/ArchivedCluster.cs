@@ -23,6 +23,7 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
     private readonly int _founders;
     private ulong _nextId = 10;
     private ulong? _lostMember;
+    private int _foundings;
 
     /// <param name="clock">The clock of other clusters in the same test; null if there are none.</param>
     public ArchivedCluster(int founders = 3, int seed = 1, ManualTime? clock = null)
@@ -53,6 +54,9 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
 
     /// <summary>What the members report about the restore or promotion that has created the cluster.</summary>
     public string Origin { get; set; } = "";
+
+    /// <summary>What the members report if they have formed the cluster without data.</summary>
+    public string Founding { get; set; } = "first";
 
     public Action<MemberFacts>? Falsify { get; set; }
 
@@ -146,6 +150,7 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
     public void StartEmpty(int seed, ulong? clusterId = null)
     {
         (ClusterId, Origin, _lostMember) = (clusterId ?? ClusterId, "", null);
+        Founding = $"founding-{++_foundings}";
         Stepped.Dispose();
         Stepped = new SteppedCluster(_founders, seed, Adjust);
         Stepped.Elect();
@@ -160,7 +165,7 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
             Kv.Files.Log.LogReader.Summarize(source, new MemberFiles(directory).Log).Metadata;
         Copy(source, directory, Stepped.Disk(restored.NodeId), SteppedMember.Files.Root);
         ClusterId = restored.ClusterId;
-        Origin = RestoreOrigin.FindLink(source, directory, ClusterId);
+        (Origin, Founding) = (RestoreOrigin.FindLink(source, directory, ClusterId), "");
         Stepped.Start(restored.NodeId);
         Stepped.Elect();
         Pass();
@@ -182,6 +187,7 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
                 MemberId = each.Id.Value,
                 IsLeader = each.View.IsLeader,
                 Origin = Origin,
+                Founding = Founding,
                 UnixMilliseconds = NowOf(each),
                 MemberIds = { Stepped.Members.Select(member => member.Id.Value) },
                 Marks = { wantsMarks ? _feeds[each.Id.Value].Marks.All() : [] },

@@ -31,6 +31,66 @@ public sealed class LaterLifeTests
         Assert.Equal(isInstalledBeforeMark, (await east.World.OpenAsync()).Contents.ListsMarkOf(east.ClusterId));
     }
 
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(0, true)]
+    [InlineData(1, false)]
+    [InlineData(1, true)]
+    public async Task A_mark_stops_a_reinstalled_source_whatever_its_revision(int oldWrites, bool encrypts)
+    {
+        await using var group = new SiteGroup { Options = encrypts ? SigningKey.AddTo : options => options };
+        Site east = await group.AddAsync("east");
+        await group.PassAsync();
+        if (oldWrites > 0)
+            await group.WriteAsync(east, "k0", "old");
+        Site west = await group.AddStandbyAsync(east);
+        await group.SwitchOverAsync(west);
+        Assert.Equal(west.ClusterId, (await east.InspectAsync()).ReplacedBy);
+
+        await east.InstallAsync();
+        for (int write = 0; write < 5; write++)
+            east.Write("k1", $"{write}");
+        await group.PassAsync();
+
+        Assert.Equal(west.ClusterId, east.Status.ReplacedBy);
+    }
+
+    [Fact]
+    public async Task A_cluster_whose_founders_are_gone_is_not_taken_for_an_empty_one()
+    {
+        await using var group = new SiteGroup();
+        Site east = await group.AddSourceAsync();
+
+        await east.InstallAsync();
+        east.World.Cluster.Founding = "";
+        await group.PassAsync();
+
+        Assert.Null(east.World.Progress!.Timeline.Continues);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task The_archive_of_a_promoted_cluster_begins_with_the_promotion(bool isWrittenFirst)
+    {
+        await using var group = new SiteGroup();
+        Site west = await group.AddStandbyAsync(await group.AddSourceAsync());
+        await west.PromoteAsync(seal: null);
+        DateTime justAfter = group.Now.AddSeconds(1);
+        if (isWrittenFirst)
+            west.Write("k0", "second");
+        await group.PassAsync();
+        await group.WriteAsync(west, "k0", "third");
+
+        Task<Replayed> replay = west.ReplayAsync(new RestoreTarget { Time = justAfter });
+
+        // A base with later writes must not stand for the moment.
+        if (isWrittenFirst)
+            await Assert.ThrowsAsync<Primitives.CommandFailedException>(() => replay);
+        else
+            Assert.Equal((west.ClusterId, "first"), ((await replay).Point.ClusterId, (await replay).Keys["k0"]));
+    }
+
     [Fact]
     public async Task A_mark_stops_a_source_that_is_reinstalled_with_data_from_before_the_marked_life()
     {

@@ -66,7 +66,8 @@ public sealed class ReachablePastTests
         DateTime before = await group.WriteAsync(east, "k1", "kept");
         await west.PromoteAsync(seal: null);
 
-        // The old archive has this time, and the new one begins a little later.
+        // The old archive has this time. The new one begins a little later, because a write precedes its first base.
+        west.Write("k2", "early");
         DateTime after = await group.WriteAsync(east, "k1", "lost");
 
         Assert.Equal("kept", (await west.ReplayAsync(new RestoreTarget { Time = before })).Keys["k1"]);

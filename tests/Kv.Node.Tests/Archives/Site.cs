@@ -17,6 +17,8 @@ internal sealed class Site(string name, ArchiveWorld world, Func<int> numbers) :
     public static readonly string[] KeyNames = ["k0", "k1", "k2"];
 
     private bool _isSealed;
+    private string? _installedAs;
+    private DataLink? _promotion;
 
     public ArchiveWorld World => world;
 
@@ -72,7 +74,11 @@ internal sealed class Site(string name, ArchiveWorld world, Func<int> numbers) :
         world.Store.Asked = ReachesBucket ? null : (_, _) => throw new IOException("the bucket cannot be reached");
         await world.StepAsync();
         await world.KeepUpAsync();
-        Status = await world.ReportAsync();
+        ArchiveStatus report = await world.ReportAsync();
+
+        // The operator remembers the promotion after retention has deleted its record.
+        _promotion = report.Promotion ?? _promotion;
+        Status = report with { Promotion = _promotion };
         world.Store.Asked = null;
         StoppedBy = Status.ReplacedBy ?? (Status.Replaced == false ? null : StoppedBy);
     }
@@ -110,13 +116,30 @@ internal sealed class Site(string name, ArchiveWorld world, Func<int> numbers) :
         int number = numbers();
         world.Cluster.StartEmpty(seed: number, clusterId: 0xe000 + (ulong)number);
         await BeginAsNewAsync();
+        _installedAs = world.Options.Owner;
     }
+
+    /// <summary>Reads the archive's folder, as the operator does before a cluster forms empty.</summary>
+    public Task<FolderPast> InspectAsync() => FolderPast.ReadAsync(world.Folder, world.Folder, world.Options, Token);
+
+    /// <summary>Lets the operator forget the successor, and that the site has been a standby since it was installed.
+    /// </summary>
+    public Task LoseStatusAsync()
+    {
+        world.Options = world.Options with { Owner = _installedAs };
+        StoppedBy = null;
+        return RestartArchiverAsync();
+    }
+
+    /// <summary>Rebuilds the cluster from its leader alone, at a higher revision.</summary>
+    public void RecoverQuorum() => world.Cluster.Force(world.Cluster.Leader!.Id.Value, minRevision: Revision + 1000);
 
     /// <summary>Deletes the cluster, and installs one with a new owner that is bootstrapped from an archive.</summary>
     public async Task InstallFromAsync(ArchiveFolder archive, RestoreTarget target)
     {
         await world.RestoreInPlaceAsync(target, from: archive);
         await BeginAsNewAsync();
+        _installedAs = world.Options.Owner;
     }
 
     /// <param name="archive">Null for the site's own archive.</param>
@@ -156,10 +179,12 @@ internal sealed class Site(string name, ArchiveWorld world, Func<int> numbers) :
         await BeginAsNewAsync();
 
         // These are the marks that 'archive mark-replaced' writes.
-        SourceMarker marker = await SourceMarker.OpenAsync(Followed!.World.Folder, null, held.ClusterId!, Token);
-        await marker.WriteAsync(marker.Blank with { ReplacedBy = ClusterId, Revision = held.Revision }, Token);
+        (ArchiveFolder source, IBackupFormats? keys) = (Followed!.World.Folder, world.Options.Formats);
+        ReplacementMark Signed(ReplacementMark mark) => keys is null ? mark : mark.Sign(keys, "", source.Url);
+        SourceMarker marker = await SourceMarker.OpenAsync(source, keys, held.ClusterId!, Token);
+        await marker.WriteAsync(Signed(marker.Blank with { ReplacedBy = ClusterId, Revision = held.Revision }), Token);
         if (marker.Reinstalled is { } later)
-            await later.WriteAsync(later.Blank with { ReplacedBy = ClusterId }, Token);
+            await later.WriteAsync(Signed(later.Blank with { ReplacedBy = ClusterId }), Token);
         return result;
     }
 
@@ -205,7 +230,7 @@ internal sealed class Site(string name, ArchiveWorld world, Func<int> numbers) :
     private Task BeginAsNewAsync()
     {
         world.Options = world.Options with { Owner = $"{name}-{numbers()}" };
-        (StoppedBy, _isSealed) = (null, false);
+        (StoppedBy, _isSealed, _promotion) = (null, false, null);
         return RestartArchiverAsync();
     }
 }

@@ -20,6 +20,9 @@ internal sealed class SiteGroup : IAsyncDisposable
 
     public IReadOnlyList<Site> Sites => _sites;
 
+    /// <summary>Changes the options of each site's archiver.</summary>
+    public Func<ArchiverOptions, ArchiverOptions> Options { get; init; } = options => options;
+
     public DateTime Now => _clock.GetUtcNow().UtcDateTime;
 
     /// <summary>Adds a site with an empty cluster, whose archiver has not run yet.</summary>
@@ -28,6 +31,7 @@ internal sealed class SiteGroup : IAsyncDisposable
     public async Task<Site> AddAsync(string name, MemoryStore? bucket = null, int founders = 1, string? folder = null)
     {
         var world = new ArchiveWorld(founders, seed: ++_lastNumber, _clock, bucket, $"{folder ?? name}/");
+        world.Options = Options(world.Options);
         var site = new Site(name, world, () => ++_lastNumber);
         _sites.Add(site);
         await site.InstallAsync();

@@ -9,12 +9,15 @@ internal sealed class SiteStorm : IAsyncDisposable
 {
     private const int SitesMax = 3;
 
-    private readonly SiteGroup _group = new();
+    private readonly SiteGroup _group;
     private readonly WriteLedger _ledger = new();
     private readonly List<string> _story = [];
     private readonly Random _random;
     private readonly SiteStormChecks _checks;
     private readonly bool _sharesBucket;
+    private readonly int _writesMax;
+    private readonly bool _expires;
+    private readonly HashSet<string?> _recovered = [];
     private Site? _serving;
     private int _promotions;
     private int _values;
@@ -22,6 +25,19 @@ internal sealed class SiteStorm : IAsyncDisposable
     public SiteStorm(int seed)
     {
         _random = new Random(seed);
+        _writesMax = _random.GetItems([0, 1, 3, 3], 1)[0];
+        bool encrypts = _random.Next(3) == 0;
+        _expires = _random.Next(4) == 0;
+        TimeSpan? keepFor = _expires ? TimeSpan.FromMinutes(2) : null;
+        _story.Add($"at most {_writesMax} writes at a time, encrypted: {encrypts}, kept for: {keepFor}");
+        _group = new SiteGroup
+        {
+            Options = options => (encrypts ? SigningKey.AddTo(options) : options) with
+            {
+                KeepFor = keepFor ?? options.KeepFor,
+                BaseInterval = keepFor / 2 ?? options.BaseInterval,
+            },
+        };
         _checks = new SiteStormChecks(_group, _ledger, _random);
         _sharesBucket = _random.Next(3) == 0;
     }
@@ -55,6 +71,7 @@ internal sealed class SiteStorm : IAsyncDisposable
             ReinstallFromArchiveAsync, AddStandbyAsync, SwitchOverAsync, SwitchOverAsync, ForcePromotionAsync,
             TurnIntoStandbyAsync, TurnIntoStandbyAsync, LoseMemberAsync, LoseSiteAsync, ReturnAsync, ReturnAsync,
             RestoreEarlierLifeAsync, RestoreEarlierLifeAsync, RedirectStandbyAsync, RedirectStandbyAsync,
+            LoseStatusAsync, LoseQuorumAsync, ReinstallAsync,
         ];
         for (int step = 0; step < steps; step++)
         {
@@ -94,7 +111,7 @@ internal sealed class SiteStorm : IAsyncDisposable
 
     private void WriteTo(Site site)
     {
-        for (int left = _random.Next(1, 4); left > 0; left--)
+        for (int left = Math.Min(_writesMax, _random.Next(1, 4)); left > 0; left--)
         {
             string key = Pick(Site.KeyNames)!;
             bool deletes = _ledger.PresentOf(site).Keys.ContainsKey(key) && _random.Next(2) == 0;
@@ -162,9 +179,43 @@ internal sealed class SiteStorm : IAsyncDisposable
         if (Pick(Clusters.Where(each => each.ReachesBucket)) is not { } site)
             return false;
         await DeleteVolumesAsync(site);
+        FolderPast past = await _checks.MustHoldBackAsync(site, Serving);
+        if (past.ReplacedBy is null && _random.Next(2) == 0)
+        {
+            Replayed offered = await site.ReplayAsync(new RestoreTarget { Timeline = past.EarlierLife!.Timeline });
+            await site.InstallFromAsync(offered.Archive, offered.Target);
+            Begin(site, StateOf(offered), $"reinstall {site}, and restore {offered.Point} as offered");
+            return true;
+        }
+
+        // Without the operator, nothing holds back even a cluster that a mark will stop. Clients write from the first
+        // moment, so the first base has writes that no log has, and that no command can list one by one.
         await site.InstallAsync();
-        Begin(site, data: null, $"reinstall {site}");
+        Begin(site, data: null, $"reinstall {site}, and start empty on purpose");
+        for (int rounds = _random.Next(3) == 0 ? 8 : 0; rounds > 0; rounds--)
+            WriteTo(site);
+        _ledger.InFirstBase.UnionWith(_ledger.PresentOf(site).Writes);
         return true;
+    }
+
+    private async Task<bool> LoseStatusAsync()
+    {
+        if (Pick(Clusters.Where(each => each.ReachesBucket)) is not { } site)
+            return false;
+        Tell($"lose the status of {site}");
+        await site.LoseStatusAsync();
+        return true;
+    }
+
+    private Task<bool> LoseQuorumAsync()
+    {
+        if (!IsHealthy)
+            return Task.FromResult(false);
+        Serving.RecoverQuorum();
+        _ledger.Raise(Serving);
+        _recovered.Add(Serving.ClusterId);
+        Tell($"recover {Serving} from a lost quorum, at revision {Serving.Revision}");
+        return Task.FromResult(true);
     }
 
     private async Task<bool> ReinstallFromArchiveAsync()
@@ -240,7 +291,8 @@ internal sealed class SiteStorm : IAsyncDisposable
 
     private async Task<bool> SwitchOverAsync()
     {
-        IEnumerable<Site> ready = Standbys.Where(each => each.Standby!.Status.ClusterId == Serving.ClusterId);
+        IEnumerable<Site> ready = Standbys
+            .Where(each => each.Standby!.Status is { Fate: null } held && held.ClusterId == Serving.ClusterId);
         if (!IsHealthy || Pick(ready) is not { } site)
             return false;
         WriteTo(Serving);
@@ -312,8 +364,12 @@ internal sealed class SiteStorm : IAsyncDisposable
         AcknowledgedWrite? deletion = _ledger.PresentOf(Serving).Writes
             .FindLast(each => each.Key == key && each.Value is null);
         bool isPromoted = DataLink.TryParse(Serving.World.Cluster.Origin)?.Kind == LinkKind.Promotion;
-        string?[] searched = [Serving.ClusterId, isPromoted ? Serving.Status.Promotion!.ClusterId : null];
-        if (deletion is null || !searched.Contains(deletion.ClusterId))
+        string?[] searched = [Serving.ClusterId, isPromoted ? Serving.Status.Promotion?.ClusterId : null];
+        if (deletion is null || !searched.Contains(deletion.ClusterId) || _ledger.InFirstBase.Contains(deletion))
+            return null;
+
+        // The search does not look back beyond a recovery, and retention deletes the log.
+        if (_expires || searched.Any(_recovered.Contains))
             return null;
         Replayed past = await Serving.ReplayAsync(new RestoreTarget { DeletedKey = Encoding.UTF8.GetBytes(key) });
         Assert.Equal(_ledger.At(deletion.ClusterId, deletion.Revision - 1), StateOf(past));

@@ -17,6 +17,19 @@ internal sealed class SiteStormChecks(SiteGroup group, WriteLedger ledger, Rando
             Assert.False(other.TakesWrites, $"Both {serving} and {other} take writes.");
     }
 
+    /// <summary>A cluster that is about to form empty beside an earlier life learns of that life, so it answers no
+    /// client until a person has chosen. It also learns whether another site has taken over.</summary>
+    public async Task<FolderPast> MustHoldBackAsync(Site site, Site serving)
+    {
+        FolderPast past = await site.InspectAsync();
+        Assert.True(past.EarlierLife is not null, $"{site} would begin as a new cluster.");
+        Assert.True(site == serving ? !past.Replaced : past.ReplacedBy is not null, $"{site} finds {past}.");
+        ModelState offered = ledger.At(past.EarlierLife.ClusterId, past.EarlierLife.UntilRevision);
+        IEnumerable<AcknowledgedWrite> lacked = ledger.PresentOf(site).Writes.Except(offered.Writes);
+        Assert.Empty(lacked.Intersect(ledger.Owed));
+        return past;
+    }
+
     /// <summary>A standby reports a fate exactly if it holds the data of another cluster than the serving one.
     /// </summary>
     public void MustHaveTruthfulStandbys(Site serving)
@@ -25,7 +38,7 @@ internal sealed class SiteStormChecks(SiteGroup group, WriteLedger ledger, Rando
         {
             if (site.Standby?.Status is not { ClusterId: { } held } status)
                 continue;
-            if (held == serving.ClusterId)
+            if (held == serving.ClusterId && status.Timeline == serving.Status.Timeline)
                 Assert.True(status.Fate is null, $"{site} follows the serving cluster, but reports {status}.");
             else if (site.Followed != serving)
                 Assert.True(status.Fate?.Kind == FateKind.Replaced, $"{site} misses the promotion: {status}.");
@@ -101,7 +114,7 @@ internal sealed class SiteStormChecks(SiteGroup group, WriteLedger ledger, Rando
 
     /// <summary>Returns the clusters and revisions that 'archive lost-writes' lists for the marks in an archive,
     /// including those of the later lives that its notes tell the administrator to list.</summary>
-    private static async Task<HashSet<(string, long)>> ListLostWritesAsync(ArchiveWorld world)
+    private async Task<HashSet<(string, long)>> ListLostWritesAsync(ArchiveWorld world)
     {
         ArchiveReader archive = await world.OpenAsync();
         HashSet<(string, long)> listed = [];
@@ -113,7 +126,11 @@ internal sealed class SiteStormChecks(SiteGroup group, WriteLedger ledger, Rando
             await ListAsync(window, taken);
             IReadOnlyList<TimelineRecord> lives = archive.History.LaterLivesOf(record);
             foreach (TimelineWindow later in archive.Windows.Where(each => lives.Contains(each.Timeline.Record)))
+            {
                 await ListAsync(later, later.From.Revision);
+                listed.UnionWith(ledger.InFirstBase.Where(each => each.ClusterId == later.Timeline.Record!.ClusterId)
+                    .Select(each => (each.ClusterId, each.Revision)));
+            }
         }
 
         return listed;

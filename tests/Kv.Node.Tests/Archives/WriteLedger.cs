@@ -32,6 +32,9 @@ internal sealed class WriteLedger
     /// <summary>The acknowledged writes whose loss was neither requested nor reported.</summary>
     public HashSet<AcknowledgedWrite> Owed { get; } = [];
 
+    /// <summary>The writes that a cluster has taken before its archive began.</summary>
+    public HashSet<AcknowledgedWrite> InFirstBase { get; } = [];
+
     public List<Moment> Moments { get; } = [];
 
     /// <summary>For each cluster that began empty, the writes that its status has offered to restore.</summary>
@@ -53,6 +56,9 @@ internal sealed class WriteLedger
         _homes.Add(site.ClusterId, site);
         _states.Add(new ModelState(site.ClusterId, site.Revision, data?.Writes ?? []));
     }
+
+    /// <summary>Notes that a site's cluster has kept its ID and its data, at a higher revision.</summary>
+    public void Raise(Site site) => _states.Add(PresentOf(site) with { Revision = site.Revision });
 
     public void Write(Site site, string key, string? value)
     {

@@ -38,9 +38,11 @@ public abstract class BackupToolScenario : RealNodeTest
     }
 
     /// <summary>Creates a cluster that takes one scheduled snapshot at once.</summary>
-    private protected Task<ScenarioCluster> CreateScheduledAsync(SnapshotDestination to, VolumeRetention whenDeleted) =>
+    private protected Task<ScenarioCluster> CreateScheduledAsync(
+        SnapshotDestination to, VolumeRetention whenDeleted, string? resumeFrom = null) =>
         ScenarioCluster.CreateNamedAsync(Site, "store", spec =>
         {
+            spec.Storage.ResumeFrom = resumeFrom;
             (spec.Replicas, spec.Storage.Retention.WhenDeleted) = (1, whenDeleted);
             spec.Snapshots = new() { Schedule = "0 0 29 2 *", Immediate = true, Destination = to };
         });
@@ -154,7 +156,7 @@ public sealed class EmptyClusterScenarios : BackupToolScenario
         await UntilAsync(
             "the next second, because creation times are rounded down",
             () => Task.FromResult(DateTime.UtcNow > real.Status.CompletedAt!.Value.AddSeconds(2)));
-        await using ScenarioCluster second = await CreateScheduledAsync(to, VolumeRetention.Delete);
+        await using ScenarioCluster second = await CreateScheduledAsync(to, VolumeRetention.Delete, "None");
         V1KvSnapshot empty = await UntilScheduledAsync(second);
 
         V1KvCluster cluster = await second.GetAsync();

@@ -102,14 +102,14 @@ public abstract class HistorySequence(ITestOutputHelper output) : ProductionSite
             $"here delete kvc {_serving}",
             $"here delete pvc --selector kvoperator.io/cluster={_serving}",
             "here create -f $HOME/manifest");
-        await Serving.UntilAsync(
+        V1KvCluster waiting = await Serving.UntilAsync(
             "find its earlier life",
-            now => ScenarioCluster.IsReady(now) && now.Status.Archive?.EarlierLife is not null,
+            now => now.Status.Problems?.Any(each => each.Reason == Reasons.EarlierLife) == true,
             Patience);
+        Assert.Empty(Serving.Pods);
 
-        string status = await PluginAsync($"status {_serving} || true");
-        Match advice = Regex.Match(status, @"kubectl kv (restore .*--timeline[ =]\d+.*)");
-        Assert.True(advice.Success, status);
+        Match advice = Regex.Match(waiting.Status.Message!, @"kubectl kv restore .*--timeline \d+");
+        Assert.True(advice.Success, waiting.Status.Message);
         await RunAllAsync($"{advice.Value} --yes");
         await UntilStandbysSayAsync(Reasons.SourceRebuilt);
 

@@ -35,7 +35,7 @@ internal static class Disasters
     public static SnapshotScheduleSpec Nightly() => new()
     {
         Schedule = "0 3 * * *",
-        Destination = { PersistentVolumeClaim = new ClaimDestination { ClaimName = "backups" } },
+        Destination = { S3 = new S3Destination { Bucket = "backups" } },
     };
 
     /// <summary>Adds a completed snapshot on a volume.</summary>

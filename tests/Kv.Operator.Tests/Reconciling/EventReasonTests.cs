@@ -11,15 +11,16 @@ public sealed class EventReasonTests
 {
     // Add to this list, but never change or remove a name: users filter and alert by them.
     private const string Published = """
-        AcceptSnapshot AccessDenied AddLearner AdoptPod AdvanceHibernation AdvanceRecovery BecomeStandby BeginRecovery
-        CertManagerMissing Compact Corrupt CreatePod CreateVolume DataLost Defragment DeletePod DeleteVolume Disarm
-        DropRequest DropSnapshot EndAdoption EndRecovery EnterPhase EtcdIsAnother EtcdMismatch EtcdUnreachable
-        EtcdUnsupported EtcdUntrusted FenceVolume ForeignObject Forget ForgetCluster GrowVolume HibernationBlocked
-        InspectVolume InvalidSpec Join LatchCluster LetGo LiftSeal MarkVolume MembersChanged MoveLeader NotAllowed
-        Nothing OpenToClients Promote QuorumAtRisk QuorumLost Recall RecoveryFailed RecoveryRefused Remove Replaced
-        RestartPod RestoreFailed ResumeUncertain ResumeVolume RetainVolume RolloutStalled Sealed SkipSnapshot StoreFull
-        SwitchTls TakeCopy TakeInHand TakeLastSnapshot TakeSnapshot TlsChangeRefused UnexpectedMembers UnexpectedVersion
-        UnsupportedVersion UpdatePeerUrl UpgradeSnapshotFailed UseVolume Wait
+        AcceptSnapshot AccessDenied AddLearner AdoptPod AdvanceHibernation AdvanceRecovery BackupsUnreadable
+        BecomeStandby BeginRecovery CertManagerMissing Compact Corrupt CreatePod CreateVolume DataLost Defragment
+        DeletePod DeleteVolume Disarm DropRequest DropSnapshot EarlierLife EndAdoption EndRecovery EnterPhase
+        EtcdIsAnother EtcdMismatch EtcdUnreachable EtcdUnsupported EtcdUntrusted FenceVolume ForeignObject Forget
+        ForgetCluster GrowVolume HibernationBlocked InspectVolume InvalidSpec Join LatchCluster LetGo LiftSeal
+        MarkVolume MembersChanged MoveLeader NotAllowed Nothing OpenToClients Promote QuorumAtRisk QuorumLost Recall
+        RecoveryFailed RecoveryRefused Remove Replaced RestartPod RestoreFailed ResumeUncertain ResumeVolume
+        RetainVolume RolloutStalled Sealed SkipSnapshot StoreFull SwitchTls TakeCopy TakeInHand TakeLastSnapshot
+        TakeSnapshot TlsChangeRefused UnexpectedMembers UnexpectedVersion UnsupportedVersion UpdatePeerUrl
+        UpgradeSnapshotFailed UseVolume Wait
         """;
 
     [Fact]

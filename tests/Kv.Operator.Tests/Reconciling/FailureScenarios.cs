@@ -37,6 +37,8 @@ internal static class FailureScenarios
         ("a volume gone", () => AfterAsync(3, Awhile, harness =>
             harness.Api.MarkDeleted<V1PersistentVolumeClaim>("data-demo-1"))),
         ("a foreign volume", ForeignAsync),
+        ("backups of an earlier cluster", () => PastTests.WaitingAsync(SimulatedFolders.WithEarlierLife)),
+        ("backups that cannot be read", () => PastTests.WaitingAsync("no such bucket")),
         ("volumes of a deleted cluster", ReappliedAsync),
         ("restored objects", () => AfterAsync(1, Awhile, harness => new SimulatedBackupTool(harness).RestoreInPlace())),
         ("restored volumes", () => AfterAsync(1, Awhile, harness =>

@@ -24,7 +24,7 @@ public sealed class SimulatedFolders(MemoryApi api)
     /// <summary>Every Job that has run.</summary>
     public List<V1Job> Ran { get; } = [];
 
-    public static bool Reads(V1Job job) => job.Name().StartsWith("demo-past-", StringComparison.Ordinal);
+    public static bool Reads(V1Job job) => job.Name().Contains("-past-", StringComparison.Ordinal);
 
     public void Tick()
     {

@@ -36,6 +36,9 @@ internal sealed class SimulatedSite(Harness world, Harness other) : IStandbyClie
 
     public bool IsArchiverStuck { get; set; }
 
+    /// <summary>If false, the test itself tells the archiver of a mark.</summary>
+    public bool ReadsMarks { get; init; } = true;
+
     public IEnumerable<V1Pod> Trials =>
         world.Api.All<V1Pod>().Where(pod => pod.GetLabel(StandbyPod.TrialLabel) is not null);
 
@@ -59,7 +62,8 @@ internal sealed class SimulatedSite(Harness world, Harness other) : IStandbyClie
     {
         CollectGarbage();
         ScheduleTrials();
-        LookForMark();
+        if (ReadsMarks)
+            LookForMark();
         if (world.Members.Serves() && !IsArchiverStuck)
             Archive();
         if (Claim is { } claim && !_promoted.Contains(claim) && other.Site!._archive.Count - 1 is >= 0 and var last)

@@ -2,6 +2,7 @@ using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Members;
+using Kv.Operator.Resources.MemberPods;
 using static Kv.Operator.Tests.Reconciling.SimulatedMembers;
 
 namespace Kv.Operator.Tests.Reconciling;
@@ -50,6 +51,8 @@ public sealed class SimulatedStarts(MemoryApi api, SimulatedMembers cluster)
         if (pod.Spec.Containers![0].Args!.Contains("--force-new-cluster=true"))
             index = ForceAlone(pod, id);
         cluster.Ran.Add(pod.Uid());
+        if (pod.Spec.Containers[0].Env?.FirstOrDefault(each => each.Name == OpeningVariables.Seal) is { } seal)
+            cluster.SealIds.Add(seal.Value);
         if (cluster.HasQuorum())
             cluster.Lines[index] = cluster.Lines[index] with { Name = pod.Name() };
         return true;

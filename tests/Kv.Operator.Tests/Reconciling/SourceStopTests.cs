@@ -101,6 +101,73 @@ public sealed class SourceStopTests
         Assert.True(pair.IsSealed);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_source_is_marked_although_the_new_site_has_lost_its_status(bool isDeleted)
+    {
+        using SitePair pair = await SitePair.StartAsync();
+        SnapshotHarness jobs = pair.Standby.Archive!.Jobs;
+        jobs.DoJobsFail = true;
+        await pair.AskAsync(PromotionMode.Forced);
+        await pair.UntilAsync(() => SitePair.ReasonOf(pair.Standby, "SourceNotified") == "JobFailed");
+
+        if (isDeleted)
+        {
+            KvClusterSpec spec = pair.Standby.Api.CopyOf(pair.Standby.Cluster!).Spec;
+            spec.Storage.ResumeFrom = pair.Standby.Cluster!.Status.ClusterId;
+            await pair.Standby.DeleteAsync();
+            pair.Standby.Apply(spec);
+        }
+        else
+        {
+            pair.Standby.Change(cluster => cluster.Status = new KvClusterStatus());
+        }
+
+        jobs.Ran.Clear();
+        jobs.DoJobsFail = false;
+        await pair.UntilAsync(() => pair.IsSealed);
+
+        await pair.StepAsync(5);
+        Assert.Equal("Marked", SitePair.ReasonOf(pair.Standby, "SourceNotified"));
+        Assert.Null(pair.Standby.ClaimOf("demo-0")!.GetAnnotation(Names.Replaces));
+    }
+
+    [Fact]
+    public async Task A_drill_that_loses_its_status_leaves_the_source_alone()
+    {
+        using SitePair pair = await SitePair.StartAsync();
+        await pair.AskAsync(PromotionMode.Drill);
+        await pair.UntilAsync(() => pair.IsPromoted);
+
+        pair.Standby.Change(cluster => cluster.Status = new KvClusterStatus());
+        await pair.StepAsync(30);
+
+        Assert.False(pair.Source.Archive!.IsReplaced);
+    }
+
+    [Theory]
+    [InlineData(PromotionMode.Switchover)]
+    [InlineData(PromotionMode.Forced)]
+    public async Task A_promoted_cluster_takes_no_write_before_its_archive_begins_but_waits_only_briefly(
+        PromotionMode mode)
+    {
+        using SitePair pair = await SitePair.StartAsync();
+        pair.Standby.Archive!.Reports = _ => new ArchiverReport();
+        await pair.AskAsync(mode);
+        if (mode == PromotionMode.Switchover)
+            pair.Seal();
+        await pair.UntilAsync(() => pair.IsPromoted);
+
+        await pair.StepAsync(5);
+        Assert.Single(pair.Standby.Members.SealIds);
+        Assert.Equal(RestorePhase.Switching, pair.Restore.Status.Phase);
+
+        await pair.StepAsync(6);
+        Assert.Empty(pair.Standby.Members.SealIds);
+        Assert.Equal(RestorePhase.Done, pair.Restore.Status.Phase);
+    }
+
     [Fact]
     public async Task The_mark_of_an_earlier_release_stops_nothing()
     {

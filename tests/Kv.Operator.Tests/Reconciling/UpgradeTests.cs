@@ -30,7 +30,7 @@ public sealed class UpgradeTests
         V1KvSnapshot taken = Assert.Single(harness.Api.All<V1KvSnapshot>());
         Assert.Equal("demo-before-3.7.2", taken.Name());
         Assert.Empty(taken.Metadata.OwnerReferences ?? []);
-        Assert.Equal("backups", taken.Spec.Destination.PersistentVolumeClaim!.ClaimName);
+        Assert.Equal("backups", taken.Spec.Destination.S3!.Bucket);
         Assert.DoesNotContain(before, ImagesOf(harness), StringComparison.Ordinal);
         Assert.Null(harness.Cluster!.Status.UpgradeSnapshot);
         Assert.Null(harness.Cluster.Status.Upgrade);
@@ -123,9 +123,9 @@ public sealed class UpgradeTests
         await harness.StepUntilAsync(() => Reason(harness, "Degraded") == nameof(BlockReason.UpgradeSnapshotFailed));
 
         harness.Change(cluster =>
-            cluster.Spec.Snapshots!.Destination.PersistentVolumeClaim!.ClaimName = "right");
+            cluster.Spec.Snapshots!.Destination.S3!.Bucket = "right");
         await harness.StepUntilAsync(() => harness.Api.All<V1KvSnapshot>() is
-            [{ Spec.Destination.PersistentVolumeClaim.ClaimName: "right" }]);
+            [{ Spec.Destination.S3.Bucket: "right" }]);
         harness.Snapshots.Awaited = "";
         await harness.SettleAsync();
 

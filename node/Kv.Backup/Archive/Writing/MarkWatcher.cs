@@ -90,7 +90,9 @@ public sealed class MarkWatcher(ArchiveFolder folder, ArchiverOptions options)
         if (progress?.Origin?.GetRestoredIds().Contains(mark.ClusterId) == true)
             return true;
 
-        bool lacksSuccessorsData = progress?.IsFoundedEmpty ?? IsFoundedEmpty;
+        // Data from this very folder is the successor's only after a promotion, which the link would name.
+        bool isFromHere = progress?.Origin is { Kind: LinkKind.Restore } restore && restore.Url == folder.Url;
+        bool lacksSuccessorsData = isFromHere || (progress?.IsFoundedEmpty ?? IsFoundedEmpty);
         return lacksSuccessorsData && mark.IsSignedFor(folder.Url, options.Recipients, options.Formats);
     }
 

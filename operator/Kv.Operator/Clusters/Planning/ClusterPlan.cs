@@ -331,6 +331,9 @@ public static class ClusterPlan
         // served, so the earlier rules go on maintaining the cluster.
         new("report failed rollout", ProgressReason.Rolling, TemplateRules.ReportFailure),
 
+        // Reports the short wait of a promoted cluster for its archive, during which its other members go on joining.
+        new("wait for archive", ProgressReason.Recovering, PromotionRules.AwaitArchive),
+
         // Reports that the cluster refuses writes for a switchover to its standby at another site, or that the standby
         // has replaced it. This rule is late, because such a cluster may be needed again, and is therefore still
         // maintained.

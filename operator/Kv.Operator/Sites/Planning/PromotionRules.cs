@@ -21,7 +21,7 @@ public static class PromotionRules
             : null;
 
     /// <summary>Waits for the archive of a promoted cluster whose seal stays only for that.</summary>
-    private static ClusterAction.Wait? AwaitArchive(PlanContext context) =>
+    public static ClusterAction? AwaitArchive(PlanContext context) =>
         HasPromotionSeal(context) && IsProtected(context) && AwaitsArchive(context)
             ? context.Wait("the archive to begin, before the promoted cluster takes writes")
             : null;
@@ -34,7 +34,7 @@ public static class PromotionRules
             "The promoted cluster takes no writes until a second member votes. If no second member can start, " +
             "and you accept that new writes are stored on only one volume, " +
             "set spec.replicas to 1.")
-        : AwaitArchive(context);
+        : null;
 
     /// <summary>Whether two voters are healthy, which then both store each acknowledged write. One voter is enough if
     /// the spec asks for only one, and after a forced promotion, which is the only kind that raises the revision.

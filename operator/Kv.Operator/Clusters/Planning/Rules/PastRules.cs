@@ -4,7 +4,8 @@ using Kv.Operator.Clusters.Planning.Context;
 namespace Kv.Operator.Clusters.Planning.Rules;
 
 /// <summary>Keeps a cluster from serving before it knows its past. An empty store in the place of a lost one would
-/// report each key as absent, and a site that a standby has replaced would be a second writer.</summary>
+/// report each key as absent, and a site that a standby has replaced would be a second writer. Each command in these
+/// messages has a line of its own, so that a person can copy it.</summary>
 internal static class PastRules
 {
     private const string Folders = "the backup folders to be read, which may have the data of an earlier cluster";
@@ -18,7 +19,7 @@ internal static class PastRules
         { Failure: { } failure } past => new ClusterAction.Blocked(
             BlockReason.BackupsUnreadable,
             $"The cluster does not start, because its backups may have the data of an earlier cluster. {failure} " +
-            $"The operator tries again. To start empty without knowing, run: {past.EmptyCommand}"),
+            $"The operator tries again. To start empty without knowing, run:\n{past.EmptyCommand}"),
         { Backup: { } backup } past => new ClusterAction.Blocked(BlockReason.EarlierLife, Describe(backup, past)),
         _ => null,
     };
@@ -55,7 +56,7 @@ internal static class PastRules
                 "serves."
             : "";
         return "The cluster does not start, because its backups have the data of an earlier cluster: " +
-            $"{backup.Description}.{warning} To restore that data, run: {backup.RestoreCommand} . To start empty " +
-            $"on purpose, run: {past.EmptyCommand}";
+            $"{backup.Description}.{warning}\nTo restore that data, run:\n{backup.RestoreCommand}\n" +
+            $"To start empty on purpose, run:\n{past.EmptyCommand}";
     }
 }

@@ -24,7 +24,11 @@ public sealed class PastCheck
 
     /// <returns>The observed state, with what is known about the past if the plan needs that.</returns>
     public async Task<ObservedCluster> AdvanceAsync(
-        IKubernetesClient client, TimeProvider clock, ClusterLayout layout, PlanContext context, CancellationToken token)
+        IKubernetesClient client,
+        TimeProvider clock,
+        ClusterLayout layout,
+        PlanContext context,
+        CancellationToken token)
     {
         ObservedCluster observed = context.Observed;
         if (context.HasFormed || observed.Record.Recovery is not null || context.Desired.Problem is not null)

@@ -99,7 +99,7 @@ internal sealed class PastFolders
             _ => null,
         };
         string place = FolderJobs.PlaceOf(read.Folder.Folder.Destination);
-        return cause is null ? null : $"{place}cannot be read: {cause.TrimEnd('.')}.";
+        return cause is null ? null : $"{place}cannot be read: {cause.ReplaceLineEndings(" ").TrimEnd('.')}.";
     }
 
     private EarlierBackup? NewestOf(

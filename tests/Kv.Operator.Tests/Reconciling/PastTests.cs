@@ -1,0 +1,286 @@
+using k8s.Models;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
+using Kv.Operator.Resources.MemberPods;
+using Kv.Testing;
+using static System.StringComparison;
+
+namespace Kv.Operator.Tests.Reconciling;
+
+/// <summary>A cluster starts no member before it knows its past.</summary>
+[Quick]
+public sealed class PastTests
+{
+    private const string Marked =
+        """{"earlierLife":{"timeline":3,"untilRevision":41},"replaced":true,"replacedBy":"b0b"}""";
+
+    private const string Snapshot =
+        """{"count":2,"location":"s3://bucket/default/demo/daily.db","time":"2025-12-31T12:00:30Z"}""";
+
+    /// <summary>Returns a new cluster with an archive, a minute after its manifest was applied.</summary>
+    /// <param name="archive">What the archive's folder holds.</param>
+    public static async Task<Harness> WaitingAsync(string archive, Action<Harness>? prepare = null)
+    {
+        var world = new Harness(replicas: 1);
+        world.Archive = new SimulatedArchive(world);
+        world.Change(cluster => cluster.Spec.Archive!.VerifyEvery = "never");
+        world.Folders.Archive = archive;
+        prepare?.Invoke(world);
+        await world.RunAsync(minutes: 1);
+        return world;
+    }
+
+    [Fact]
+    public async Task A_cluster_without_backups_runs_no_Job()
+    {
+        using var world = new Harness();
+
+        await world.SettleAsync();
+
+        Assert.Empty(world.Folders.Ran);
+    }
+
+    [Fact]
+    public async Task A_new_cluster_starts_once_all_its_folders_are_read()
+    {
+        using Harness world = await WaitingAsync("{}", world =>
+        {
+            AddSnapshots(world);
+            world.Folders.AreSlow = true;
+        });
+        MustHaveNoMember(world);
+
+        world.Folders.AreSlow = false;
+        await world.SettleAsync();
+
+        Assert.Equal(3, world.Folders.Ran.Count);
+        Assert.DoesNotContain(world.Api.All<V1Job>(), SimulatedFolders.Reads);
+    }
+
+    [Fact]
+    public async Task The_offered_restore_brings_the_earlier_life_back()
+    {
+        using Harness world = await WaitingAsync(SimulatedFolders.WithEarlierLife);
+        MustWait(world, "EarlierLife", "\nkubectl kv restore demo -n default --to latest --timeline 3\n");
+        string screen = Plugin.PluginTests.StatusOf(world.Cluster!, world.Clock.GetUtcNow());
+        Assert.Contains("run:\n    kubectl kv restore demo -n default --to latest --timeline 3\n", screen, Ordinal);
+
+        world.RestartOperator();
+        world.Restores.Ask("back", new RestoreOrigin { Archive = new ArchiveOrigin { Timeline = 3 } });
+        await world.Restores.UntilAsync("back", RestorePhase.AwaitingConfirmation);
+        Assert.Contains("has not served yet", world.Restores["back"].Status.Plan!.Summary, Ordinal);
+        world.Restores.Confirm("back");
+        await world.SettleAsync();
+
+        Assert.Equal(RestorePhase.Done, world.Restores["back"].Status.Phase);
+        Assert.True(world.Members.Revision > SimulatedRestores.SourceRevision);
+    }
+
+    [Theory]
+    [InlineData(SimulatedFolders.WithEarlierLife)]
+    [InlineData("no such bucket")]
+    public async Task The_offered_patch_starts_the_cluster_empty(string archive)
+    {
+        using Harness world = await WaitingAsync(archive);
+
+        Patch(world, world.Cluster!.Status.Message!.Split('\'')[^2]);
+        await world.SettleAsync();
+
+        Assert.Equal("None", world.Cluster.Spec.Storage.ResumeFrom);
+    }
+
+    [Fact]
+    public async Task A_folder_that_cannot_be_read_is_named_and_tried_again()
+    {
+        using Harness world = await WaitingAsync("no such bucket");
+        MustWait(world, "BackupsUnreadable", "cannot be read: no such bucket");
+        await world.RunAsync(minutes: 60);
+        Assert.InRange(world.Folders.Ran.Count, 20, 50);
+
+        world.Folders.Archive = "{}";
+        await world.SettleAsync();
+    }
+
+    [Fact]
+    public async Task A_missing_Secret_is_named_and_its_creation_is_noticed()
+    {
+        V1Secret? secret = null;
+        using Harness world = await WaitingAsync(SimulatedFolders.WithEarlierLife, world =>
+        {
+            secret = world.Api.CopyOf(world.Api.All<V1Secret>().Single());
+            world.Api.Remove<V1Secret>(secret.Name());
+        });
+        MustWait(world, "BackupsUnreadable", $"Secret {secret.Name()}");
+
+        world.Api.Add(secret!);
+        await world.RunAsync(minutes: 1);
+
+        MustWait(world, "EarlierLife", "revision 41");
+    }
+
+    [Theory]
+    [InlineData("{}", "bucket", true)]
+    [InlineData("{}", "copies", true)]
+    [InlineData(SimulatedFolders.WithEarlierLife, "bucket", false)]
+    [InlineData("""{"earlierLife":{"timeline":3},"until":"2025-12-30T12:00:00Z"}""", "bucket", true)]
+    public async Task A_snapshot_is_offered_if_it_has_the_newest_write(string archive, string bucket, bool isOffered)
+    {
+        using Harness world = await WaitingAsync(archive, world =>
+        {
+            AddSnapshots(world);
+            world.Folders.Snapshots = url => url.StartsWith($"s3://{bucket}/", Ordinal) ? Snapshot : """{"count":0}""";
+        });
+        MustWait(world, "EarlierLife", isOffered ? "daily.db" : "--timeline 3");
+        if (!isOffered)
+            return;
+
+        Patch(world, world.Cluster!.Status.Message!.Split('\'')[1]);
+        await world.SettleAsync();
+
+        V1Container restore = world.Api.All<V1Pod>().Single(pod => pod.Name() == "demo-0").Spec.InitContainers[0];
+        Assert.Contains($"--newest-in=s3://{bucket}/default/demo/", restore.Args);
+    }
+
+    [Theory]
+    [InlineData("nothing")]
+    [InlineData("empty")]
+    [InlineData("own archive")]
+    public async Task A_replaced_site_does_not_start_until_its_mark_is_deleted(string choice)
+    {
+        using Harness world = await WaitingAsync(Marked, world => world.Change(cluster =>
+        {
+            cluster.Spec.Storage.ResumeFrom = choice == "empty" ? "None" : null;
+            cluster.Spec.Bootstrap = choice == "own archive" ? FromArchiveOf("demo") : null;
+        }));
+        MustWait(world, "EarlierLife", "s3://bucket/default/demo.archive/replaced/");
+        world.Restores.Ask("back", new RestoreOrigin { Archive = new ArchiveOrigin() });
+        await world.Restores.UntilAsync("back", RestorePhase.Refused);
+
+        world.Folders.Archive = SimulatedFolders.WithEarlierLife;
+        await world.RunAsync(minutes: 2);
+
+        Assert.Equal(choice != "nothing", world.Members.Serves());
+    }
+
+    [Fact]
+    public async Task A_mark_does_not_concern_the_data_of_another_site()
+    {
+        using Harness world = await WaitingAsync(
+            Marked, world => world.Change(cluster => cluster.Spec.Bootstrap = FromArchiveOf("other")));
+
+        await world.SettleAsync();
+
+        Assert.Empty(world.Folders.Ran);
+    }
+
+    [Fact]
+    public async Task Removing_a_bootstrap_that_fails_does_not_start_the_cluster_empty()
+    {
+        using Harness world = await WaitingAsync(SimulatedFolders.WithEarlierLife, world => world.Change(cluster =>
+            cluster.Spec.Bootstrap = new() { FromSnapshot = new() { Name = "missing" } }));
+        Assert.NotEmpty(world.Cluster!.Status.Members!);
+
+        world.Change(cluster => cluster.Spec.Bootstrap = null);
+        await world.RunAsync(minutes: 1);
+
+        Assert.Equal("EarlierLife", SitePair.ReasonOf(world, "Ready"));
+        Assert.False(world.Members.Serves());
+    }
+
+    [Theory]
+    [InlineData(false, true)]
+    [InlineData(false, false)]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    public async Task A_cluster_that_resumes_or_wakes_reads_its_mark_first(bool resumes, bool isBucketUp)
+    {
+        using Harness world = await WaitingAsync("{}");
+        await world.SettleAsync();
+        KvClusterSpec spec = KubernetesJson.Clone(world.Cluster!.Spec);
+        if (resumes)
+        {
+            await world.DeleteAsync();
+            foreach (V1Pod pod in world.Api.All<V1Pod>())
+                world.Api.Remove<V1Pod>(pod.Name());
+        }
+        else
+        {
+            world.Change(cluster => cluster.Spec.Hibernated = true);
+            await world.RunAsync(minutes: 2);
+        }
+
+        (world.Archive!.IsReplaced, world.Archive.ReplacedBy) = (true, "b0b");
+        world.Archive.Reports = report => isBucketUp ? report : new ArchiverReport { Problem = "no answer" };
+        DateTimeOffset asked = world.Clock.GetUtcNow();
+        if (resumes)
+            world.Apply(spec);
+        else
+            world.Change(cluster => cluster.Spec.Hibernated = null);
+        world.Site = new SimulatedSite(world, world) { ReadsMarks = false };
+        await world.StepUntilAsync(world.Members.Serves);
+
+        Assert.Equal(isBucketUp, world.Members.SealIds.Count > 0);
+        Assert.InRange((world.Clock.GetUtcNow() - asked).TotalSeconds, isBucketUp ? 0 : 30, isBucketUp ? 29 : 50);
+    }
+
+    [Fact]
+    public async Task The_first_member_turns_authentication_on_by_itself()
+    {
+        using var world = new Harness(replicas: 2);
+        world.Auth = new SimulatedAuth(world);
+
+        await world.SettleAsync();
+
+        IList<V1EnvVar> EnvOf(string name) =>
+            world.Api.All<V1Pod>().Single(pod => pod.Name() == name).Spec.Containers[0].Env;
+        string[] secrets =
+            [.. EnvOf("demo-0").Select(each => each.ValueFrom?.SecretKeyRef?.Name).OfType<string>().Distinct()];
+        Assert.Equal(["demo-operator-login", "demo-root-login"], secrets);
+        Assert.Contains(EnvOf("demo-0"), each => each.Name == OpeningVariables.Auth);
+        Assert.DoesNotContain(EnvOf("demo-1"), each => each.Name == OpeningVariables.Auth);
+    }
+
+    [Fact]
+    public async Task A_cluster_whose_login_is_missing_starts_no_member()
+    {
+        using var world = new Harness(replicas: 1);
+        world.Change(cluster => cluster.Spec.Auth = new AuthSpec { Enabled = true, SecretName = "admin" });
+
+        await world.RunAsync(minutes: 1);
+
+        Assert.Empty(world.Api.All<V1Pod>());
+        Assert.Contains("The Secret admin does not exist", world.Cluster!.Status.Message, Ordinal);
+    }
+
+    private static BootstrapSpec FromArchiveOf(string cluster) => new()
+    {
+        FromSnapshot = new() { Archive = new() { Destination = SnapshotHarness.ToS3(), Cluster = cluster } },
+    };
+
+    private static void AddSnapshots(Harness world) => world.Change(cluster =>
+    {
+        SnapshotDestination copies = SnapshotHarness.ToS3();
+        copies.S3!.Bucket = "copies";
+        cluster.Spec.Snapshots =
+            new() { Schedule = "0 3 * * *", Destination = SnapshotHarness.ToS3(), CopyTo = copies };
+    });
+
+    private static void Patch(Harness world, string patch) => world.Change(cluster =>
+    {
+        KvClusterSpec changes = KubernetesJson.Deserialize<V1KvCluster>(patch).Spec;
+        (cluster.Spec.Bootstrap, cluster.Spec.Storage.ResumeFrom) = (changes.Bootstrap, changes.Storage.ResumeFrom);
+    });
+
+    private static void MustWait(Harness world, string reason, string words)
+    {
+        Assert.Equal(reason, SitePair.ReasonOf(world, "Ready"));
+        Assert.Contains(words, world.Cluster!.Status.Message, Ordinal);
+        MustHaveNoMember(world);
+    }
+
+    private static void MustHaveNoMember(Harness world)
+    {
+        Assert.DoesNotContain(world.Api.All<V1Pod>(), pod => pod.GetLabel(Names.Member) is not null);
+        Assert.Empty(world.Api.All<V1PersistentVolumeClaim>());
+    }
+}
