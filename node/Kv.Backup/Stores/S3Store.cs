@@ -129,16 +129,17 @@ public sealed class S3Store(string name, StoreSettings settings) : IVersionedSto
                 return await _bucket.Client.DeleteObjectAsync(
                     new DeleteObjectRequest { BucketName = name, Key = key, VersionId = version }, cancellationToken);
             }
-            catch (AmazonS3Exception fault) when (IsAboutLock(fault.Message))
+            catch (AmazonS3Exception fault) when (IsAboutLock(fault))
             {
                 throw new ObjectLockedException(UrlOf(key), until: null);
             }
         });
 
-    // Only the message identifies a lock: the error code is a generic AccessDenied on AWS, and InvalidRequest on MinIO.
-    private static bool IsAboutLock(string message) =>
-        message.Contains("object lock", StringComparison.OrdinalIgnoreCase)
-        || message.Contains("WORM protected", StringComparison.Ordinal);
+    // Services that lock whole buckets, such as Cloudflare R2, answer with a conflict. Elsewhere only the message tells
+    // a lock from a fault: the error code is a generic AccessDenied on AWS, and InvalidRequest on MinIO.
+    private static bool IsAboutLock(AmazonS3Exception fault) => fault.StatusCode == HttpStatusCode.Conflict
+        || fault.Message.Contains("object lock", StringComparison.OrdinalIgnoreCase)
+        || fault.Message.Contains("WORM protected", StringComparison.Ordinal);
 
     /// <returns>Null if the credentials may not list.</returns>
     private async Task<bool?> IsListedAsync(string key, CancellationToken cancellationToken)

@@ -22,6 +22,7 @@ public sealed class LockedBucketTests
             moments.AddRange(await LiveAsync(world, days: 1));
             fileCounts.Add(world.Store.Keys.Count());
             Assert.Null(world.RetentionStall);
+            Assert.Null(world.RetentionProblem);
         }
 
         Assert.All(fileCounts[40..], count => Assert.InRange(count, fileCounts[25], fileCounts[29] * 1.15));
@@ -119,6 +120,110 @@ public sealed class LockedBucketTests
         await LiveAsync(world, days);
 
         Assert.Equal(isReported ? StallCause.LongLock : null, world.RetentionStall?.Cause);
+    }
+
+    [Fact]
+    public async Task A_lock_in_unknown_words_is_reported_and_the_files_still_level_off()
+    {
+        await using var world = new ArchiveWorld(founders: 1);
+        world.Store.Locks = file => file.Time.AddDays(15) > world.Now ? new IOException("Nein") : null;
+        await LiveAsync(world, days: 17);
+        int fileCount = world.Store.Keys.Count();
+
+        await LiveAsync(world, days: 15);
+
+        Assert.InRange(world.Store.Keys.Count(), 1, fileCount * 1.15);
+        Assert.EndsWith("Nein", world.RetentionProblem, StringComparison.Ordinal);
+        await MustRestoreWhatIsListedAsync(world);
+    }
+
+    [Theory]
+    [InlineData(".json")]
+    [InlineData(".log")]
+    [InlineData(".base")]
+    [InlineData(".label")]
+    [InlineData(".begun")]
+    public async Task A_refused_deletion_stops_no_other_and_is_reported_until_a_pass_succeeds(string ending)
+    {
+        await using var world = new ArchiveWorld(founders: 1);
+        await LiveAsync(world, days: 3);
+        string[] early = [.. world.Store.Keys.Where(key => key != world.Folder.TimelineKey(1))];
+        string refused = early.First(key => key.EndsWith(ending, StringComparison.Ordinal));
+        world.Store.Locks = file => file.Key == refused ? new IOException($"not {refused}") : null;
+
+        await LiveAsync(world, days: 12);
+
+        // A base keeps the files that identify its refused one, and its record also keeps the log.
+        string name = refused[..refused.IndexOf('.', StringComparison.Ordinal)];
+        bool MayStay(string key) => key.StartsWith(name, StringComparison.Ordinal)
+            || (ending == ".json" && key.EndsWith(".log", StringComparison.Ordinal));
+        Assert.All(world.Store.Keys.Intersect(early), key => Assert.True(MayStay(key), key));
+        await MustRestoreWhatIsListedAsync(world);
+        for (int step = 0; step < 20; step++)
+        {
+            world.Cluster.Clock.Advance(TimeSpan.FromMinutes(10));
+            await world.KeepUpAsync();
+            Assert.EndsWith($"not {refused}", world.RetentionProblem, StringComparison.Ordinal);
+        }
+
+        world.Store.Locks = null;
+        world.Cluster.Clock.Advance(TimeSpan.FromHours(1));
+        await world.KeepUpAsync();
+        Assert.Null(world.RetentionProblem);
+        Assert.Empty(world.Store.Keys.Intersect(early));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public async Task Deletions_that_fail_before_or_after_their_effect_leave_every_listed_moment_restorable(int seed)
+    {
+        var random = new Random(seed);
+        await using var world = new ArchiveWorld(founders: 1);
+        world.Store.Locks = file =>
+        {
+            if (random.Next(4) == 0)
+                world.Store.Remove(file.Key);
+            return random.Next(3) == 0 ? new IOException("the request timed out") : null;
+        };
+        await LiveAsync(world, days: 7);
+
+        for (int day = 0; day < 5; day++)
+        {
+            await LiveAsync(world, days: 1);
+            await MustRestoreWhatIsListedAsync(world);
+        }
+    }
+
+    [Fact]
+    public async Task A_pass_that_fails_in_a_brief_outage_is_repeated_after_a_minute()
+    {
+        await using var world = new ArchiveWorld(founders: 1);
+        await LiveAsync(world, days: 1);
+        world.Store.Listed = _ => throw new IOException("the store is down");
+        world.Cluster.Clock.Advance(TimeSpan.FromHours(1));
+        await world.KeepUpAsync();
+        world.Store.Listed = null;
+
+        world.Cluster.Clock.Advance(TimeSpan.FromSeconds(59));
+        await world.KeepUpAsync();
+        Assert.Equal("the store is down", world.RetentionProblem);
+
+        world.Cluster.Clock.Advance(TimeSpan.FromSeconds(1));
+        await world.KeepUpAsync();
+        Assert.Null(world.RetentionProblem);
+    }
+
+    [Fact]
+    public async Task A_test_of_access_survives_a_refusal_in_unknown_words()
+    {
+        using var store = new MemoryStore(TimeProvider.System) { Locks = _ => new IOException("Nein") };
+        await AccessCheck.RunAsync(store, "a/", Token);
+
+        AccessCheck again = await AccessCheck.RunAsync(store, "a/", Token);
+
+        Assert.Equal(new AccessCheck(null, null, null, "the bucket's permission (Nein)"), again);
     }
 
     [Fact]

@@ -26,7 +26,7 @@ internal sealed class MemoryStore(TimeProvider clock) : IVersionedStore
     public Func<IEnumerable<string>, IEnumerable<string>>? Listed { get; set; }
 
     /// <summary>Returns the refusal for a file that may not be deleted yet, and null for any other.</summary>
-    public Func<StoredObject, ObjectLockedException?>? Locks { get; set; }
+    public Func<StoredObject, IOException?>? Locks { get; set; }
 
     public bool KeepsMetadata => true;
 

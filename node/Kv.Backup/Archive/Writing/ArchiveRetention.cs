@@ -19,16 +19,22 @@ internal sealed class ArchiveRetention(ArchiveFolder folder, ArchiverOptions opt
     private (string Name, long At)? _verified;
     private volatile RetentionStall? _stall;
 
+    /// <summary>The present pass's first deletion that has failed for another reason than a lock.</summary>
+    private IOException? _failure;
+
     /// <summary>Why the passes free no log; null if they do, or only wait for an ordinary lock. Thread-safe.</summary>
     public RetentionStall? Stall => _stall;
 
     /// <param name="keeping">Gets the usable bases of the current timeline, before anything is deleted.</param>
+    /// <exception cref="IOException">The archive cannot be read, or a deletion has failed. In the second case, the
+    /// pass has first made all other deletions that it could.</exception>
     public async Task RunAsync(
         ArchiveContents contents,
         ArchiveProgress progress,
         Action<IReadOnlyList<BaseRecord>> keeping,
         CancellationToken cancellationToken)
     {
+        _failure = null;
         TimelineRecord current = progress.Timeline;
         var history = new DataHistory(contents);
         Timeline[] line =
@@ -62,13 +68,17 @@ internal sealed class ArchiveRetention(ArchiveFolder folder, ArchiverOptions opt
             if (contents.Restorable.Any(each => each.Number == attempt.Number) || attempt.Bases.Count == 0)
                 await DeleteAttemptsAsync(attempt, now, options.KeepFor + Day, cancellationToken);
         }
+
+        if (_failure is not null)
+            throw new IOException($"retention leaves expired files behind: {_failure.Message}", _failure);
     }
 
-    /// <returns>The files that the bucket has refused to delete.</returns>
+    /// <returns>The expired files that the bucket has locked.</returns>
     private async Task<IReadOnlyList<LockedFile>> TrimAsync(Timeline[] line, BaseRecord start, CancellationToken token)
     {
         var trimmer = new TimelineTrimmer(folder, start, options);
         await trimmer.RunAsync(line, token);
+        _failure = trimmer.Failure;
         if (trimmer.DeletedSegments > 0)
             _stalls.NoteProgress();
         if (trimmer.Locked is [var first, ..])
@@ -99,8 +109,17 @@ internal sealed class ArchiveRetention(ArchiveFolder folder, ArchiverOptions opt
         {
             if (!files.TrueForAll(file => now - file.Time > age))
                 continue;
-            if (timeline.Record is null || !await HasRecordAsync(timeline, name, token))
-                await BaseTaker.TryDeleteAsync(folder, timeline.Id, name, token);
+            if (timeline.Record is not null && await HasRecordAsync(timeline, name, token))
+                continue;
+            try
+            {
+                await folder.DeleteBaseAsync(timeline.Id, name, token);
+            }
+            catch (IOException failure)
+            {
+                if (failure is not ObjectLockedException)
+                    _failure ??= failure;
+            }
         }
     }
 

@@ -1,4 +1,5 @@
 using Kv.Primitives;
+using static Kv.Backup.ArchiverStep;
 
 namespace Kv.Backup;
 
@@ -185,7 +186,7 @@ public sealed class ArchiveRunner : IAsyncDisposable
             await Task.Delay(pause, _options.Clock, cancellationToken);
             _upkeepProblem = await TryAsync(_upkeep.StepAsync, cancellationToken);
             if (_upkeepProblem is { } problem)
-                _options.Log($"cannot take a base or apply retention: {problem}");
+                _options.Log($"cannot take or check a base: {problem}");
 
             // Back off after a failure, because each attempt may make a member send its whole database.
             pause = _upkeepProblem is null ? _options.Interval : new[] { pause * 2, TimeSpan.FromMinutes(30) }.Min();
@@ -216,25 +217,6 @@ public sealed class ArchiveRunner : IAsyncDisposable
                 _options.Log($"cannot list the timelines: {problem}");
             pause = problem is null ? TimeSpan.FromSeconds(1) : new[] { pause * 4, TimeSpan.FromMinutes(5) }.Min();
             await Task.Delay(pause, _options.Clock, cancellationToken);
-        }
-    }
-
-    private static bool IsExpected(Exception fault) =>
-        fault is IOException or CommandFailedException or UnauthorizedAccessException or InvalidDataException;
-
-    /// <returns>Why the step failed; null if it did not.</returns>
-    private static async Task<string?> TryAsync(Func<CancellationToken, Task> step, CancellationToken token)
-    {
-        token.ThrowIfCancellationRequested();
-        try
-        {
-            await step(token);
-            return null;
-        }
-        catch (Exception fault) when (IsExpected(fault))
-        {
-            token.ThrowIfCancellationRequested();
-            return fault.Message;
         }
     }
 }

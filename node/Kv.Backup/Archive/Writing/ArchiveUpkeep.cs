@@ -5,6 +5,8 @@ namespace Kv.Backup;
 public sealed class ArchiveUpkeep(
     LogArchiver archiver, MarkWatcher marks, ArchiveFolder folder, IArchiveSource source, ArchiverOptions options)
 {
+    private static readonly TimeSpan FirstRetryPause = TimeSpan.FromMinutes(1);
+
     private readonly BaseTaker _bases = new(folder, source, options);
     private readonly ArchiveRetention _retention = new(folder, options);
     private ArchiveProgress? _earlier;
@@ -12,16 +14,20 @@ public sealed class ArchiveUpkeep(
     private long? _trimmedAt;
     private long _steps;
     private int _trimCount;
+    private volatile TrimFailure? _trimFailure;
 
     /// <summary>The number of finished retention passes, including failed ones. Thread-safe.</summary>
     public int TrimCount => Volatile.Read(ref _trimCount);
 
-    /// <summary>Why retention keeps more than its window although nothing fails; null if it does not. Thread-safe.
-    /// </summary>
+    /// <summary>Why retention keeps more than its window; null if it does not, or if only a lock is in the way. The
+    /// error of a pass stays until a later pass succeeds. Thread-safe.</summary>
     public string? RetentionProblem
     {
         get
         {
+            // A replaced cluster makes no further pass, because it must keep all its files.
+            if (_trimFailure is { } failure && marks.IsReplaced != true)
+                return failure.Cause;
             if (archiver.Progress is not { } progress)
                 return null;
             BaseRecord? oldest = progress.Bases.Skip(1).Reverse().TakeWhile(each => each.IsUnconfirmed).LastOrDefault();
@@ -35,8 +41,10 @@ public sealed class ArchiveUpkeep(
     /// <inheritdoc cref="ArchiveRetention.Stall"/>
     public RetentionStall? RetentionStall => _retention.Stall;
 
-    // Each pass lists the archive, and listings cost money.
-    private TimeSpan TrimInterval => new[] { TimeSpan.FromHours(1), options.KeepFor / 4 }.Min();
+    // Each pass lists the archive, and listings cost money. A failed pass is repeated sooner, so that a brief outage
+    // of the store is not reported for an hour.
+    private TimeSpan TrimInterval =>
+        new[] { TimeSpan.FromHours(1), options.KeepFor / 4, _trimFailure?.RetryPause ?? TimeSpan.MaxValue }.Min();
 
     /// <summary>Does what is due. After a failure, call it again.</summary>
     public async Task StepAsync(CancellationToken cancellationToken)
@@ -60,12 +68,12 @@ public sealed class ArchiveUpkeep(
             if (_trimmedAt is not { } last || options.Clock.GetElapsedTime(last) >= TrimInterval
                 || await HasLostNewestAsync(progress, cancellationToken))
             {
-                await TrimAsync(archiver.Progress, cancellationToken);
+                await TryTrimAsync(archiver.Progress, cancellationToken);
             }
         }
         finally
         {
-            // Retention that always fails, or is always due, must not keep bases from being taken.
+            // A lookup that always fails, or a pass that is always due, must not keep bases from being taken.
             if (_taken is null && archiver.Progress is { } now && now.Timeline == progress.Timeline && NeedsBase(now))
                 await TakeAsync(now.Timeline, now.Bases.Count > 0 ? before : now.End, cancellationToken);
         }
@@ -86,34 +94,44 @@ public sealed class ArchiveUpkeep(
         || Math.Max(progress.End.Watched - newest.Watched, progress.End.Mark.Time - newest.Mark.Time)
             >= options.BaseInterval.TotalMilliseconds;
 
-    private async Task TrimAsync(ArchiveProgress progress, CancellationToken cancellationToken)
+    private async Task TryTrimAsync(ArchiveProgress progress, CancellationToken cancellationToken)
     {
         _trimmedAt = options.Clock.GetTimestamp();
+        string? cause = await ArchiverStep.TryAsync(token => TrimAsync(progress, token), cancellationToken);
+        Interlocked.Increment(ref _trimCount);
+        if (cause is null)
+            return;
+        options.Log($"cannot apply retention: {cause}");
+        _trimFailure = new TrimFailure(cause, _trimFailure is null ? FirstRetryPause : 2 * TrimInterval);
+    }
+
+    private async Task TrimAsync(ArchiveProgress progress, CancellationToken cancellationToken)
+    {
+        TimelineRecord timeline = progress.Timeline;
+        ArchiveContents contents = await ArchiveContents.ReadAsync(folder, cancellationToken);
+        var history = new DataHistory(contents);
+        string? owner = history.OwnerOf(timeline.ClusterId, options.Owner);
+        IReadOnlyList<Timeline> line = history.RelatedTo(timeline.ClusterId, owner);
+        if (line is [.., var last] && last.Number > timeline.Number)
+        {
+            archiver.Reopen(); // Another archiver has begun it.
+            return;
+        }
+
         try
         {
-            TimelineRecord timeline = progress.Timeline;
-            ArchiveContents contents = await ArchiveContents.ReadAsync(folder, cancellationToken);
-            var history = new DataHistory(contents);
-            string? owner = history.OwnerOf(timeline.ClusterId, options.Owner);
-            IReadOnlyList<Timeline> line = history.RelatedTo(timeline.ClusterId, owner);
-            if (line is [.., var last] && last.Number > timeline.Number)
-            {
-                archiver.Reopen(); // Another archiver has begun it.
-                return;
-            }
-
             await _retention.RunAsync(
                 contents, progress, bases => archiver.NoteBases(timeline.Id, _ => bases), cancellationToken);
-
+        }
+        finally
+        {
             // A lifecycle rule may have expired the timeline's record. Write it again, because earlier releases do not
             // read its copy in the base records.
             if (await folder.Store.FindAsync(folder.TimelineKey(timeline.Number), cancellationToken) is null)
                 await folder.CreateAsync(folder.TimelineKey(timeline.Number), timeline, cancellationToken);
         }
-        finally
-        {
-            Interlocked.Increment(ref _trimCount);
-        }
+
+        _trimFailure = null;
     }
 
     private async Task TakeAsync(TimelineRecord timeline, LogEnd before, CancellationToken cancellationToken)
@@ -148,4 +166,7 @@ public sealed class ArchiveUpkeep(
             _taken = null;
         }
     }
+
+    /// <summary>Why the last retention pass has failed, and how long after its start the next one is due.</summary>
+    private sealed record TrimFailure(string Cause, TimeSpan RetryPause);
 }

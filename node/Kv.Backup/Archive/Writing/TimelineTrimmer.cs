@@ -1,13 +1,14 @@
 namespace Kv.Backup;
 
-/// <summary>A file that the bucket has refused to delete.</summary>
+/// <summary>A file that the bucket protects against deletion.</summary>
 /// <param name="Written">When the file was written, by the store's clock.</param>
 internal sealed record LockedFile(ObjectLockedException Refusal, DateTime Written);
 
-/// <summary>Makes the deletions of one retention pass, as far as the bucket's locks allow.</summary>
+/// <summary>Makes the deletions of one retention pass. A file that cannot be deleted, for whatever reason, does not
+/// stop the deletion of the others.</summary>
 /// <remarks>Readers take every base that has a record for the beginning of a restorable range. So an expired base
-/// whose record is locked keeps the log after it, and only the segments before the oldest remaining base are deleted.
-/// </remarks>
+/// whose record may still exist keeps the log after it, and only the segments before the oldest remaining base are
+/// deleted.</remarks>
 /// <param name="start">The base with which the retention window begins.</param>
 internal sealed class TimelineTrimmer(ArchiveFolder folder, BaseRecord start, ArchiverOptions options)
 {
@@ -21,8 +22,11 @@ internal sealed class TimelineTrimmer(ArchiveFolder folder, BaseRecord start, Ar
     private readonly long _beganAt = options.Clock.GetTimestamp();
     private readonly List<LockedFile> _locked = [];
 
-    /// <summary>The files that were tried in vain. The bucket may lock many more.</summary>
+    /// <summary>The locked files that were tried. The bucket may lock many more.</summary>
     public IReadOnlyList<LockedFile> Locked => _locked;
+
+    /// <summary>The first deletion that has failed for another reason than a lock; null if there is none.</summary>
+    public IOException? Failure { get; private set; }
 
     public long DeletedSegments { get; private set; }
 
@@ -83,17 +87,9 @@ internal sealed class TimelineTrimmer(ArchiveFolder folder, BaseRecord start, Ar
             if (!await TryDeleteAsync(folder.BaseKey(timeline.Id, name, ArchiveFolder.RecordEnding), token))
                 return false;
             deleted.Add(name);
-            try
-            {
-                await folder.DeleteBaseAsync(timeline.Id, name, token);
-                return true;
-            }
-            catch (ObjectLockedException refusal)
-            {
-                // A snapshot without a record needs no log. Later passes treat it as the leftover of an attempt.
-                _locked.Add(new LockedFile(refusal, WrittenAt(timeline, name)));
-                return false;
-            }
+
+            // A snapshot without a record needs no log. If it stays, later passes treat it as an attempt's leftover.
+            return await TryAsync(() => folder.DeleteBaseAsync(timeline.Id, name, token), WrittenAt(timeline, name));
         });
         return deleted;
     }
@@ -108,19 +104,30 @@ internal sealed class TimelineTrimmer(ArchiveFolder folder, BaseRecord start, Ar
         return true;
     }
 
-    /// <returns>False if the file is locked.</returns>
+    /// <returns>False if the file may still exist.</returns>
+    /// <exception cref="IOException">The file cannot be looked up. That ends the pass while the store is down.
+    /// </exception>
     private async Task<bool> TryDeleteAsync(string key, CancellationToken token)
     {
-        if (await folder.Store.FindAsync(key, token) is not { } file)
-            return true;
+        StoredObject? file = await folder.Store.FindAsync(key, token);
+        return file is null || await TryAsync(() => folder.Store.DeleteAsync(file, token), file.Time);
+    }
+
+    private async Task<bool> TryAsync(Func<Task> delete, DateTime written)
+    {
         try
         {
-            await folder.Store.DeleteAsync(file, token);
+            await delete();
             return true;
         }
         catch (ObjectLockedException refusal)
         {
-            _locked.Add(new LockedFile(refusal, file.Time));
+            _locked.Add(new LockedFile(refusal, written));
+            return false;
+        }
+        catch (IOException failure)
+        {
+            Failure ??= failure;
             return false;
         }
     }

@@ -26,7 +26,7 @@ public sealed record AccessCheck(string? List, string? Write, string? Read, stri
         await TryAsync(async () =>
         {
             if (await store.FindAsync(key, cancellationToken) is { } left)
-                await store.DeleteAsync(left, cancellationToken);
+                await TryDeleteAsync(store, left, cancellationToken);
         });
         using var content = new MemoryStream("kv"u8.ToArray());
         string? write =
@@ -38,8 +38,21 @@ public sealed record AccessCheck(string? List, string? Write, string? Read, stri
             await using Stream written = await store.OpenAsync(stored, cancellationToken);
             await written.CopyToAsync(Stream.Null, cancellationToken);
         });
-        string? delete = stored is null ? null : await TryAsync(() => store.DeleteAsync(stored, cancellationToken));
+        string? delete = stored is null ? null : await TryDeleteAsync(store, stored, cancellationToken);
         return new AccessCheck(list, write, read, delete);
+    }
+
+    // The store has just answered, so whatever it calls its refusal, snapshots can still be taken and restored.
+    private static async Task<string?> TryDeleteAsync(IObjectStore store, StoredObject file, CancellationToken token)
+    {
+        try
+        {
+            return await TryAsync(() => store.DeleteAsync(file, token));
+        }
+        catch (IOException refusal)
+        {
+            return $"the bucket's permission ({refusal.Message})";
+        }
     }
 
     private static async Task<string?> TryAsync(Func<Task> operation)

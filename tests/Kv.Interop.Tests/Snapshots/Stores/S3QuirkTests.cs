@@ -123,6 +123,22 @@ public sealed class S3QuirkTests
         await MustFailAsync(() => FindAsync(other), "for a private CA");
     }
 
+    [Theory]
+    [InlineData(409, "ObjectLockedByBucketPolicy", "The object is locked by the bucket policy.", true)]
+    [InlineData(403, "AccessDenied", "Access Denied because object protected by object lock.", true)]
+    [InlineData(403, "AccessDenied", "Access Denied", false)]
+    public async Task A_refused_deletion_tells_a_lock_from_a_fault(int status, string code, string text, bool isLock)
+    {
+        await using StoreProxy server =
+            await StartAsync(_ => Xml($"<Error><Code>{code}</Code><Message>{text}</Message></Error>", status));
+        using S3Store store = Open(server);
+
+        IOException refusal =
+            await Assert.ThrowsAnyAsync<IOException>(() => store.DeleteAsync(new("a/1", 1, default), Token));
+
+        Assert.Equal(isLock, refusal is ObjectLockedException);
+    }
+
     private static X509Certificate2 Issue(string name, X509Certificate2? issuer)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
