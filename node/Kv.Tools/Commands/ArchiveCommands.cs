@@ -20,6 +20,13 @@ public delegate IEnumerable<Command> ArchiveCommandFactory(
 public sealed class ArchiveCommands
 {
     private readonly MemberOptions _member = new(Environment.GetEnvironmentVariable);
+
+    private readonly Option<string?> _newRevision = new("--new-revision")
+    {
+        Description = "the revision with which the cluster begins (default: far above all revisions in the archive; "
+            + "--bump-revision 0 keeps the revision and its history)",
+    };
+
     private readonly JobCommand _job;
     private readonly IDisk _disk;
     private readonly ArchiveSource _source;
@@ -83,7 +90,7 @@ public sealed class ArchiveCommands
         var cluster = new ClusterOptions("to check that the archive has caught up");
         var command = new Command("restore", "Creates a data directory with the state at a moment, or the latest")
         {
-            dry,
+            dry, _newRevision,
         };
         _source.AddTo(cluster.AddTo(_member.AddTo(targets.AddTo(command))));
         return _job.DefineWatched(command, async (parsed, token) =>
@@ -121,6 +128,9 @@ public sealed class ArchiveCommands
         ParseResult parsed, RestoreTarget target, ClusterAccess access, CancellationToken token)
     {
         RestoreOptions options = _member.Read(parsed);
+        long? named = TargetOptions.ReadNumber(parsed, _newRevision, RestoredRevision.MinMax);
+        if (named is not null && _member.HasBumpFlag(parsed))
+            throw new CommandFailedException("give only one of --new-revision and --bump-revision");
         _member.RequireNoMarker(parsed, options);
 
         // Open the store only if there is something to restore, so that a restarted member does not depend on it.
@@ -137,19 +147,19 @@ public sealed class ArchiveCommands
         IDisk owned = OwnerKeepingDisk.For(_disk, options.DataDirectory);
         SnapshotDecoding decoding = _source.Encoding.CreateDecoding(parsed);
         var restore = new SnapshotRestore(owned, options) { Warnings = _job.Error };
-        string result = "";
+        (string result, string outcome) = ("", "");
         await restore.RunAsync(file => _source.ReadAsync(parsed, async folder =>
         {
             ArchiveReader archive = await _source.OpenAsync(parsed, folder, target, access, token);
             using var replay = new Replay(folder, decoding, owned, file) { Fetching = restore.MakeRoom };
             RestorePoint point = await archive.ReplayAsync(target, replay, token);
             result = SnapshotJson.Of(point);
-            long skipped = Math.Max(0, archive.HighestRevisionNear(point) - point.Revision);
-            return new ReplayedFile(skipped, replay.SourceSize)
-            {
-                Origin = archive.OriginOf(point, result),
-            };
+            RestoreOptions chosen = new RestoredCluster(archive, point, options) { NamedRevision = named }.Decide();
+            long revision = Math.Max(chosen.MinRevision, point.Revision);
+            outcome = $"the restored cluster {chosen.ClusterId:x} begins at revision {revision}";
+            return new ReplayedFile(replay.SourceSize) { Origin = archive.OriginOf(point, result), Options = chosen };
         }));
+        await _job.Error.WriteLineAsync(outcome);
         return result;
     }
 

@@ -71,8 +71,11 @@ internal sealed class MemberOptions(Func<string, string?> variables)
             WalDirectory = parsed.GetRequiredValue(_wal),
             SkipsHashCheck = false,
             BumpRevision = raise,
+            KeepsRevision = raise == 0 && HasBumpFlag(parsed),
         };
     }
+
+    public bool HasBumpFlag(ParseResult parsed) => parsed.GetResult(_bump) is { Implicit: false };
 
     public bool HasMarkerFlag(ParseResult parsed) => parsed.GetValue(_marker) is not null;
 

@@ -24,7 +24,7 @@ internal sealed class PromoteCommand(JobCommand job, IDisk disk)
 
     private readonly Option<bool> _force = new("--force")
     {
-        Description = "promote without a seal, and lose what was not replayed (requires --bump-revision)",
+        Description = "promote without a seal, and lose what was not replayed; the revision is raised",
     };
 
     private readonly Option<bool> _sealed = new("--sealed")
@@ -65,6 +65,8 @@ internal sealed class PromoteCommand(JobCommand job, IDisk disk)
         using var directory = new StandbyDirectory(owned, options.DataDirectory);
         directory.RequireRecord(); // before the lock creates any file
         await directory.LockAsync(job.Error, token);
+        if (parsed.GetValue(_force))
+            options = WithUnusedRevision(options, directory.RequireRecord().Status);
         string result =
             new StandbyPromotion(owned, directory, DiskSpaceCheck.FreeBytesAt).Run(options, parsed.GetValue(_seal));
         if (!_member.HasMarkerFlag(parsed))
@@ -72,13 +74,25 @@ internal sealed class PromoteCommand(JobCommand job, IDisk disk)
         return result;
     }
 
+    // The source's clients may have seen revisions that the standby has not replayed.
+    private static RestoreOptions WithUnusedRevision(RestoreOptions options, StandbyStatus standby)
+    {
+        long replayed = standby.Revision ?? 0;
+        if (options.RevisionAfter(replayed) is not null)
+            return options;
+        TimeSpan age = (ArchiveTime.Now(TimeProvider.System) - standby.AsOf) ?? TimeSpan.Zero;
+        return options with { MinRevision = UnusedRevision.Above(replayed, age, options) };
+    }
+
     private RestoreOptions ReadOptions(ParseResult parsed)
     {
         RestoreOptions options = _member.Read(parsed);
         bool isForced = parsed.GetValue(_force);
+        if (isForced != parsed.GetValue(_seal) is null)
+            throw new CommandFailedException("pass either --seal or --force");
         bool raises = options.BumpRevision > 0 || options.MinRevision > 0;
-        if (isForced != parsed.GetValue(_seal) is null || isForced != raises)
-            throw new CommandFailedException("pass either --seal, or --force with --bump-revision");
+        if (isForced ? options.KeepsRevision : raises)
+            throw new CommandFailedException("--seal always keeps the revision, and --force always raises it");
         if (!isForced)
             return options with { StartsSealed = ReadSealed(parsed), LeaseWaitSeconds = ReadWait(parsed) };
         return parsed.GetValue(_sealed) || parsed.GetValue(_wait) is not null

@@ -203,6 +203,7 @@ public sealed class ArchiveCommandTests : IDisposable
         [
             "restore", "--timeline=1", $"--to-index={index}", $"--data-dir={settings.DataDirectory}", "--name=m1",
             $"--initial-cluster=m1={settings.PeerUrl}", $"--initial-advertise-peer-urls={settings.PeerUrl}",
+            "--bump-revision=0",
         ];
         ProgramRun first = await RunAsync(restore);
         first.MustSucceed();

@@ -55,11 +55,11 @@ public sealed class DataLinkCommandTests : IDisposable
     {
         var settings = new NodeSettings(_folder["standby"]);
         string sourceId = await LeaveStandbyBehindAsync(settings.DataDirectory);
-        string[] promote = ["promote", "--force", "--bump-revision=1000", "--mark-compacted"];
-        (await ArchiveAsync([.. promote, .. MemberFlags(settings)])).MustSucceed();
+        (await ArchiveAsync(["promote", "--force", .. MemberFlags(settings)])).MustSucceed();
         await using NodeProcess promoted = await NodeProcess.StartAsync(NodeProgram.Ours, settings);
         await using ArchiverProcess archiver = StartArchiver(promoted, West);
         JsonNode link = (await archiver.UntilAsync(status => status["promotion"] is not null))["promotion"]!;
+        Assert.InRange((long)(await archiver.UntilAsync(revision: 3))["untilRevision"]!, 2_000_000_000, 3_000_000_000);
         var earlier = new EarlierCluster((string?)link["clusterId"], (long?)link["revision"]);
         Assert.Equal(new EarlierCluster(sourceId, Revision: 3), earlier);
 

@@ -159,8 +159,11 @@ internal sealed class ArchiveWorld : IAsyncDisposable
         {
             using var replay = new Replay(from, Plain, Disk, file);
             RestorePoint point = await archive.ReplayAsync(target, replay, Token);
-            long skipped = Math.Max(0, archive.HighestRevisionNear(point) - point.Revision);
-            return new ReplayedFile(skipped, replay.SourceSize) { Origin = archive.OriginOf(point, result: "") };
+            return new ReplayedFile(replay.SourceSize)
+            {
+                Origin = archive.OriginOf(point, result: ""),
+                Options = new RestoredCluster(archive, point, options).Decide(),
+            };
         });
         Cluster.StartFrom(Disk, options.DataDirectory);
     }

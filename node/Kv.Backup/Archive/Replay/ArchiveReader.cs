@@ -133,11 +133,6 @@ public sealed class ArchiveReader
         };
     }
 
-    /// <summary>The highest revision that clients of a timeline's cluster, or of a related one, are known to have seen.
-    /// </summary>
-    public long HighestRevisionNear(RestorePoint point) =>
-        RelatedTo(Windows.First(each => each.Timeline.Number == point.Timeline)).Max(each => each.Until.Revision);
-
     /// <summary>Returns what a data directory that was restored to this point records about its origin.</summary>
     /// <param name="result">What the restore reports.</param>
     public RestoreOrigin OriginOf(RestorePoint point, string result)

@@ -66,7 +66,7 @@ public sealed class StandbyPromotion(IDisk disk, StandbyDirectory standby, Func<
         if (!TryMove(database, stage.PageFile))
             SnapshotCopy.Extract(disk, database, stage.PageFile, skipsHashCheck: true);
         var writer = new MemberWriter(disk, options, stage, TextWriter.Null);
-        writer.Write(new ReplayedFile(SkippedRevisions: 0, record.Source?.Size ?? default));
+        writer.Write(new ReplayedFile(record.Source?.Size ?? default));
 
         JsonNode facts = ResultOf(record);
         facts["newClusterId"] = $"{writer.ClusterId:x}";

@@ -22,7 +22,7 @@ internal sealed class MemberWriter(IDisk disk, RestoreOptions options, MemberSta
 
     private readonly ClusterMember[] _members = MemberIdentity.ToMembers(options.Members, options.Token);
 
-    public ulong ClusterId => MemberIds.OfCluster(_members.Select(member => member.Id));
+    public ulong ClusterId => options.ClusterId;
 
     public void Write(ReplayedFile replayed)
     {
@@ -57,11 +57,8 @@ internal sealed class MemberWriter(IDisk disk, RestoreOptions options, MemberSta
         PutNumber(meta, "consistent_index"u8, LastIndex);
         PutNumber(meta, "term"u8, FirstTerm);
         meta.Put(ConfStates.Key, ConfStates.ToJson(Conf));
-        long highest = checked(RestoredRevision.Read(pages) + replayed.SkippedRevisions);
-        if (options.MinRevision > highest)
-            RestoredRevision.Raise(write, options.MinRevision);
-        else if (options.BumpRevision > 0)
-            RestoredRevision.Raise(write, RestoredRevision.Bump(highest, options.BumpRevision));
+        if (options.RevisionAfter(RestoredRevision.Read(pages)) is { } revision)
+            RestoredRevision.Raise(write, revision);
         options.Root?.AddTo(pages, write, ClusterId);
         RestoredAuthRevision.Raise(pages, write, options.MinAuthRevision);
         write.Commit();

@@ -1,5 +1,7 @@
 using Kv.Files.Log;
 using Kv.Primitives;
+using Kv.Replication;
+using Kv.Store;
 
 namespace Kv.Backup;
 
@@ -26,6 +28,10 @@ public sealed record RestoreOptions
     /// <summary>If it is above the source's revision, it becomes the revision, and nothing is added to it.</summary>
     public long MinRevision { get; init; }
 
+    /// <summary>Whether a person has asked for a bump of 0. Otherwise a restore from an archive chooses a revision.
+    /// </summary>
+    public bool KeepsRevision { get; init; }
+
     /// <summary>A lower auth revision is raised to this one.</summary>
     public long MinAuthRevision { get; init; }
 
@@ -39,6 +45,17 @@ public sealed record RestoreOptions
 
     /// <summary>Tests use smaller files.</summary>
     internal LogOptions Log { get; init; } = new();
+
+    public ulong ClusterId => MemberIds.OfCluster(MemberIdentity.ToMembers(Members, Token).Select(each => each.Id));
+
+    /// <summary>Returns the revision that the minimum or the bump asks for; null if neither raises it.</summary>
+    /// <param name="highest">The highest revision of the source.</param>
+    public long? RevisionAfter(long highest)
+    {
+        if (MinRevision > highest)
+            return MinRevision;
+        return BumpRevision > 0 ? RestoredRevision.Bump(highest, BumpRevision) : null;
+    }
 
     /// <summary>Parses and validates the member list before any file is touched.</summary>
     public static IReadOnlyList<InitialMember> ReadMembers(string members, string name, string peerUrls)

@@ -13,8 +13,8 @@ public static class RestoredRevision
     /// releases would reject an unknown flag.</summary>
     public const string MinVariable = "KV_RESTORE_MIN_REVISION";
 
-    // The highest minimum that is accepted. It leaves room for later writes before the revision overflows.
-    private const long MinMax = 1L << 62;
+    /// <summary>The highest minimum that is accepted. It leaves room for later writes.</summary>
+    public const long MinMax = 1L << 62;
 
     /// <returns>0 if the variable is not set.</returns>
     /// <exception cref="CommandFailedException">The value is not a revision.</exception>

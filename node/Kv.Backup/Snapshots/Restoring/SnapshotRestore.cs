@@ -34,7 +34,7 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
                 SnapshotCopy.Extract(disk, path, target, options.SkipsHashCheck);
             }
 
-            return new ReplayedFile(SkippedRevisions: 0, Source: null);
+            return new ReplayedFile(Source: null);
         });
     }
 
@@ -55,7 +55,7 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
             }
 
             var origin = new RestoreOrigin(source.Name, pagesHash) { Link = source.Link };
-            return new ReplayedFile(SkippedRevisions: 0, Source: null) { Origin = origin };
+            return new ReplayedFile(Source: null) { Origin = origin };
         });
 
     /// <summary>Restores a database that the caller writes.</summary>
@@ -67,7 +67,7 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
         {
             stage.Begin(_data.InnerStandby);
             ReplayedFile file = await write(stage.PageFile);
-            var writer = new MemberWriter(disk, options, stage, Warnings);
+            var writer = new MemberWriter(disk, file.Options ?? options, stage, Warnings);
             writer.Write(file);
             stage.Commit(file.Origin, writer.ClusterId);
         }

@@ -44,6 +44,10 @@ public static class VolumePreparation
             arguments.Add($"--bump-revision={source.BumpRevision.ToString(CultureInfo.InvariantCulture)}");
             arguments.Add("--mark-compacted");
         }
+        else if (source.Archive is not null)
+        {
+            arguments.Add("--bump-revision=0"); // Without the flag, a restore from an archive raises the revision.
+        }
 
         if (source.Sha256 is { } hash)
             arguments.Add($"--sha256={hash}");
