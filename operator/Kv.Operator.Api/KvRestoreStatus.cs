@@ -100,7 +100,7 @@ public sealed class KvRestorePlan : ApiModel
     [Description("The cluster's own revision when the plan was made. Unset if no member answered.")]
     public long? ClusterRevision { get; set; }
 
-    [Description("The timeline of the archive that has the moment.")]
+    [Description("The timeline of the archive that has the moment. Unset if the data comes from elsewhere.")]
     public int? Timeline { get; set; }
 
     [Description("In a switchover, the value for the source's annotation kvoperator.io/seal.")]

@@ -72,7 +72,7 @@ public sealed class RestoreOrigin : ApiModel
     [Description("Restores a moment of the cluster's archive. Without a time, revision or key, it is the latest.")]
     public ArchiveOrigin? Archive { get; set; }
 
-    [Description("Rebuilds a cluster that has lost its quorum from one of its members.")]
+    [Description("Rebuilds a cluster that has lost its quorum from one of its members, or from its archive.")]
     public SurvivorOrigin? Survivor { get; set; }
 
     [Description("Returns to the volumes that an earlier restore has set aside.")]
@@ -125,7 +125,9 @@ public sealed class SurvivorOrigin : ApiModel
 {
     [Pattern(Patterns.ObjectName)]
     [Length(1, 63)]
-    [Description("Name of the member whose data is kept. Defaults to the member with the most recent log.")]
+    [Description(
+        "Name of the member whose data is kept. By default, the members and the archive are compared, and the one " +
+        "with the most recent log is used.")]
     public string? Member { get; set; }
 }
 

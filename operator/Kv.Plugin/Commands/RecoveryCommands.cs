@@ -23,7 +23,9 @@ internal static class RecoveryCommands
     ];
 
     private static readonly Option<string?> Snapshot = Text("--snapshot", "the KvSnapshot to restore");
-    private static readonly Option<string?> Survivor = Text("--survivor", "the member whose data is kept");
+    private static readonly Option<string?> Survivor =
+        Text("--survivor", "the member whose data is kept; default: the member or the archive with the newest data");
+
     private static readonly Option<int?> Old = new("--old-volumes")
     {
         Description = "return to the volumes that the recovery with this number has set aside",

@@ -3,8 +3,8 @@ using System.Text.RegularExpressions;
 namespace Kv.Plugin.Screens;
 
 /// <summary>Prints a plan as a short list. Each line of a plan begins with one of the labels "Result", "Lost", "Kept",
-/// "Next" and "Warning", followed by a colon. An operator of an earlier release writes one paragraph without labels,
-/// which becomes a list of its sentences.</summary>
+/// "Compared", "Next" and "Warning", followed by a colon. An operator of an earlier release writes one paragraph
+/// without labels, which becomes a list of its sentences.</summary>
 internal static partial class PlanList
 {
     public static string[] ItemsOf(string plan)
@@ -25,12 +25,12 @@ internal static partial class PlanList
     private static Tone ToneOf(string item) => Label().Match(item).Groups[1].Value switch
     {
         "Result" => Tone.Strong,
-        "Kept" or "Next" => Tone.Plain,
+        "Kept" or "Compared" or "Next" => Tone.Plain,
         "Warning" => Tone.Warning,
         _ => Tone.Bad,
     };
 
-    [GeneratedRegex("^(Result|Lost|Kept|Next|Warning): ")]
+    [GeneratedRegex("^(Result|Lost|Kept|Compared|Next|Warning): ")]
     private static partial Regex Label();
 
     [GeneratedRegex(@"(?<=\.) (?=[A-Z])")]

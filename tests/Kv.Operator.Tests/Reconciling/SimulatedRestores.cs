@@ -17,6 +17,9 @@ public sealed class SimulatedRestores(Harness world)
     /// <summary>If set, Jobs fail with this error.</summary>
     public string? Failure { get; set; }
 
+    /// <summary>If set, a Job that restores from the archive reports this, instead of a fixed moment.</summary>
+    public string? Point { get; set; }
+
     /// <summary>If set, Jobs do not end.</summary>
     public bool AreSlow { get; set; }
 
@@ -93,7 +96,7 @@ public sealed class SimulatedRestores(Harness world)
             world.Members.Starts.Fill(claim, RevisionAfter(pod.Containers[0], SourceRevision));
         string message = Failure ?? (inspects
             ? world.Members.Inspect(member, world.Kubelet.LastEntries.GetValueOrDefault(member))
-            : $$"""{"timeline":1,"revision":{{SourceRevision}},"keys":7,"leases":2}""");
+            : Point ?? $$"""{"timeline":1,"revision":{{SourceRevision}},"keys":7,"leases":2}""");
         var ended = new V1ContainerStateTerminated { ExitCode = Failure is null ? 0 : 1, Message = message };
         world.Api.Add(new V1Pod
         {

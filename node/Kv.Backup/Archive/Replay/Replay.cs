@@ -164,7 +164,10 @@ public sealed class Replay(ArchiveFolder folder, SnapshotDecoding decoding, IDis
             keys,
             Store.Parts.Leases.Count,
             hash.Hash,
-            hash.CompactRevision);
+            hash.CompactRevision)
+        {
+            Term = Store.Parts.Backend.Term,
+        };
     }
 
     /// <summary>Closes the file.</summary>

@@ -61,6 +61,9 @@ public sealed record RestorePoint(
     uint Hash,
     long CompactRevision)
 {
+    /// <summary>The term of the entry at <see cref="Index"/>.</summary>
+    public ulong Term { get; init; }
+
     /// <summary>Tells the user how the result may differ from the requested moment; null if it cannot differ.</summary>
     public string? Warning { get; init; }
 }

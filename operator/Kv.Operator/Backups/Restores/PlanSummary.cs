@@ -7,6 +7,9 @@ namespace Kv.Operator.Backups.Restores;
 /// <param name="Kept">What stays, and so allows a way back.</param>
 internal sealed record PlanSummary(string Result, string Lost, string Kept)
 {
+    /// <summary>What is known about each source that a recovery could have used.</summary>
+    public IReadOnlyList<string> Compared { get; init; } = [];
+
     /// <summary>What to consider before confirming. Null and empty elements are left out.</summary>
     public IReadOnlyList<string?> Warnings { get; init; } = [];
 
@@ -21,7 +24,7 @@ internal sealed record PlanSummary(string Result, string Lost, string Kept)
         '\n',
         [
             .. Lines("Result", [Result]), .. Lines("Lost", [Lost]), .. Lines("Kept", [Kept]),
-            .. Lines("Warning", Warnings), .. Lines("Next", Next),
+            .. Lines("Compared", Compared), .. Lines("Warning", Warnings), .. Lines("Next", Next),
         ]);
 
     private static IEnumerable<string> Lines(string label, IEnumerable<string?> texts) =>

@@ -9,6 +9,10 @@ internal sealed record RestoreContext(V1KvRestore Restore, ClusterLayout Layout,
 {
     public RestoreOrigin From => Restore.Spec.From;
 
+    /// <summary>The moment of the archive that a Job restores; null if the KvRestore reads no archive. A recovery
+    /// restores the latest moment, to compare it with the surviving members.</summary>
+    public ArchiveOrigin? Moment => From.Survivor is null ? From.Archive : new ArchiveOrigin();
+
     public DateTimeOffset CreatedAt => Restore.Metadata.CreationTimestamp ?? View.Observed.Now;
 
     /// <summary>The highest revision that any member reports now; null if no member answers.</summary>

@@ -12,72 +12,22 @@ namespace Kv.Operator.Backups.Restores;
 /// have after the restore, and which writes will be lost.</summary>
 internal static class RestorePlans
 {
-    private const string KeepsRevision =
+    public const string KeepsRevision =
         "The members' image cannot raise the revision, so it may go back. Restart all clients afterwards.";
 
-    private const string MayKeepRevision =
+    public const string MayKeepRevision =
         "If the members' image is too old to raise the revision, the revision may go back. Then restart all clients.";
+
+    public const string OldVolumesStay =
+        "The old volumes are kept, so the cluster needs storage for as many new ones.";
 
     private const string SecondWriter =
         "This cluster is a standby, or has been replaced. If the other site serves, the restore makes a second " +
         "writer. To rescue the writes that the other site lacks, run kubectl kv lost-writes there instead.";
 
-    private const string OldVolumesStay =
-        "The old volumes are kept, so the cluster needs storage for as many new ones.";
-
     // A cluster does not know whether it has standbys, because they only read its archive.
     private const string StandbysStop =
         "A standby of this cluster stops following, and keeps its old data, until you run kubectl kv standby again.";
-
-    /// <summary>Builds the plan, for a person to confirm, that rebuilds a cluster without a quorum from the data of one
-    /// surviving member. The plan warns of the writes that may be lost. The result is a refusal if no suitable member
-    /// can be chosen.</summary>
-    public static RestoreStep OfSurvivor(RestoreContext context)
-    {
-        MemberContext[] survivors = RestoreChecks.Survivors(context.View);
-
-        // The survivors, which are the members from which the cluster could be rebuilt, are sorted with the most recent
-        // log first. If the KvRestore names none, the first is chosen, but only if it has answered or there is no
-        // other.
-        bool hasClearChoice = survivors is [_] or [{ Answer: not null }, ..];
-        string? name = context.From.Survivor!.Member ?? (hasClearChoice ? survivors[0].Name : null);
-        if (name is null)
-        {
-            if (survivors.Length == 0)
-                return RestoreStep.Refuse(RestoreChecks.WhyNoSurvivor(context.View));
-            return RestoreStep.Refuse(
-                $"No member answers. Name {string.Join(" or ", survivors.Select(each => each.Name))} as the survivor.");
-        }
-
-        if (RestoreChecks.ProblemOfSurvivor(context.View, name) is { } problem)
-            return RestoreStep.Refuse(problem);
-        ObservedMemberStatus? answer = survivors.First(each => each.Name == name).Answer;
-        string? moreRecent = RestoreChecks.MoreRecentThan(context.View, name);
-        string[] silent = [.. survivors.Where(each => each.Answer is null).Select(each => each.Name)];
-
-        string revision = answer is null ? "" : $", at revision {answer.Revision}";
-        string? aheadWarning = moreRecent is null ? null : $"{moreRecent} has a more recent log.";
-        string? silentWarning =
-            silent is [] ? null : $"The log of {string.Join(" and ", silent)} could not be compared.";
-        string? revisionWarning = answer switch
-        {
-            null => MayKeepRevision,
-            { LastEntry: null } => KeepsRevision,
-            _ => null,
-        };
-        var summary = new PlanSummary(
-            $"The cluster will be rebuilt from {name}{revision}.",
-            $"Writes that never reached {name} will be lost, even acknowledged ones.",
-            "The volumes of the other members are kept.")
-        {
-            Warnings =
-            [
-                aheadWarning, silentWarning, "If the other members can come back, wait for them instead.",
-                revisionWarning,
-            ],
-        };
-        return Offer(context, summary, answer?.Revision, RestoreAdmission.BasisOf(context, name));
-    }
 
     /// <summary>Builds the plan, for a person to confirm, that restores the cluster from a snapshot. The plan names the
     /// snapshot's revision and the writes that will be lost.</summary>
@@ -104,10 +54,7 @@ internal static class RestorePlans
         string archive = earlierUrl is null ? "" : $" in {earlierUrl}, the archive from before the promotion";
         string result = $"revision {point.Revision} of timeline {point.Timeline}{archive}, as of {point.Time:u}, " +
             $"with {point.Keys} keys and {point.Leases} leases";
-        PlanSummary summary = OfBackup(context, result, point.Revision, point.ClusterId, point.Warning);
-        RestoreStep step = Offer(context, summary, point.Revision);
-        step.Plan?.Timeline = point.Timeline;
-        return step;
+        return Offer(context, OfBackup(context, result, point.Revision, point.ClusterId, point.Warning), point);
     }
 
     /// <summary>Builds the plan, for a person to confirm, that undoes an earlier recovery (a restore that replaced the
@@ -157,6 +104,14 @@ internal static class RestorePlans
             ClusterRevision = context.ClusterRevision,
         };
         return new RestoreStep(RestorePhase.AwaitingConfirmation, InstructionOf(plan)) { Plan = plan, Basis = basis };
+    }
+
+    /// <summary>Offers a plan whose data is a moment of the archive.</summary>
+    public static RestoreStep Offer(RestoreContext context, PlanSummary summary, ArchivePoint point)
+    {
+        RestoreStep step = Offer(context, summary, point.Revision);
+        step.Plan?.Timeline = point.Timeline;
+        return step;
     }
 
     private static string StateOf(RestoreContext context) => context.ClusterRevision is { } revision
@@ -209,4 +164,11 @@ internal static class RestorePlans
 /// <param name="Keys">How many keys the restored data has.</param>
 /// <param name="Leases">How many leases the restored data has.</param>
 internal sealed record ArchivePoint(
-    int Timeline, string? ClusterId, long Revision, DateTime Time, long Keys, int Leases, string? Warning = null);
+    int Timeline, string? ClusterId, long Revision, DateTime Time, long Keys, int Leases, string? Warning = null)
+{
+    /// <summary>The last restored entry of the log.</summary>
+    public ulong Index { get; init; }
+
+    /// <summary>The term of that entry; 0 if the Job's image is of release 10.6.0 or earlier.</summary>
+    public ulong Term { get; init; }
+}

@@ -20,7 +20,8 @@ namespace Kv.Operator.Backups.Restores;
 /// <summary>Prepares the data of a restore while the cluster keeps running. A Job restores a snapshot or a moment of
 /// the archive onto the volume of a future member. That volume is fenced (annotated as out of use) from the start, so
 /// that no planner rule treats it as a member's volume. For a restore from old volumes, Jobs only read those volumes,
-/// to find the one with the most recent log.</summary>
+/// to find the one with the most recent log. A recovery of a lost quorum prepares the archive's latest moment, and uses
+/// it only if no surviving member has as much.</summary>
 internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider clock)
 {
     private readonly RestoreJobs _jobs = new(client, clock);
@@ -34,11 +35,16 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
     {
         try
         {
-            RestoreStep step = context.From.OldVolumes is null
-                ? await FillAsync(context, context.Restore.Status.Basis!.Member!, cancellationToken)
-                : await InspectAsync(context, cancellationToken);
+            RestoreStep step = context.From switch
+            {
+                { Survivor: not null } =>
+                    new RecoveryPlans(context).Next(await ReadLatestAsync(context, cancellationToken)),
+                { OldVolumes: not null } => await InspectAsync(context, cancellationToken),
+                _ => await FillAsync(context, context.Restore.Status.Basis!.Member!, cancellationToken),
+            };
             string? member = (step.Basis ?? context.Restore.Status.Basis)!.Member;
-            if (step.Plan is null)
+            bool keepsSurvivor = context.From.Survivor is not null && step.Plan?.Timeline is null;
+            if (step.Plan is null || keepsSurvivor)
                 return step;
 
             // A plan is offered only if the API server would accept the pod of the restored member.
@@ -146,16 +152,48 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
                 return Filling(member, running.Suffix);
         }
 
-        // No Job exists yet, so find the backup, create the volume and start the Job.
+        string? problem = await StartFillAsync(context, member, snapshot, token);
+        return problem is null ? Filling(member, "") : RestoreStep.Refuse(problem);
+    }
+
+    /// <summary>Starts or follows the Job that restores the archive's latest moment for a recovery. Any obstacle counts
+    /// as a failed Job, because the cluster can still be recovered from a surviving member.</summary>
+    /// <returns>Null if the cluster had no archive when the recovery began.</returns>
+    private async Task<JobState?> ReadLatestAsync(RestoreContext context, CancellationToken token)
+    {
+        if (context.Restore.Status.Basis!.Member is not { } member)
+            return null;
+        try
+        {
+            if (await _jobs.FindAsync(context, member, token) is { } job)
+                return job;
+            string? problem = await StartFillAsync(context, member, snapshot: null, token);
+            return problem is null ? new JobState.Running("") : new JobState.Failed(problem);
+        }
+        catch (KubernetesException exception) when (exception.IsRefusal)
+        {
+            return new JobState.Failed($"the API server rejected its Job or volume: {exception.Status.Message}");
+        }
+        catch (BlockedException exception)
+        {
+            return new JobState.Failed(exception.Message);
+        }
+    }
+
+    /// <summary>Finds the backup, creates the future member's volume, and starts the Job that fills it.</summary>
+    /// <returns>Why the backup cannot be used; null if the Job has started.</returns>
+    private async Task<string?> StartFillAsync(
+        RestoreContext context, string member, V1KvSnapshot? snapshot, CancellationToken token)
+    {
         (RestoreSource? source, string? problem) = await FindSourceAsync(context, snapshot, token);
         if (source is null)
-            return RestoreStep.Refuse(problem!);
+            return problem;
         if (context.From.BucketAsOf is not null && source.Access.Claim is { } claim)
-            return RestoreStep.Refuse($"The backup is on the volume {claim}, which has no versions. Omit bucketAsOf.");
+            return $"The backup is on the volume {claim}, which has no versions. Omit bucketAsOf.";
         await CreateVolumeAsync(context, member, token);
 
         // The Job runs with the service account that wrote the backup.
-        string? account = context.From.Archive is null
+        string? account = context.Moment is null
             ? snapshot?.Spec.ServiceAccountName
             : context.Layout.Spec.Archive!.ServiceAccountName;
         source = source with
@@ -164,7 +202,7 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
             BucketAsOf = context.From.BucketAsOf,
         };
         await _jobs.StartAsync(RestoreJobs.Fill(context, member, source, account), context.Layout, token);
-        return Filling(member, "");
+        return null;
     }
 
     /// <summary>Starts a second Job after the first one has not found the moment in the cluster's own archive. The
@@ -235,7 +273,7 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         RestoreContext context, V1KvSnapshot? snapshot, CancellationToken token)
     {
         var finder = new SnapshotFinder(client);
-        if (context.From.Archive is { } moment)
+        if (context.Moment is { } moment)
             return await finder.FindInArchiveAsync(context.Layout, moment, token);
         if (snapshot is not null)
         {

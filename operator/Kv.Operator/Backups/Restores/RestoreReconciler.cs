@@ -23,15 +23,16 @@ namespace Kv.Operator.Backups.Restores;
 /// </code></summary>
 /// <remarks>A user, <c>kubectl kv restore</c> or <see cref="RecoverAnnotation"/> creates a KvRestore without
 /// spec.confirm. This controller records the cluster's state in status.basis and does the dry run while the cluster
-/// keeps serving: a Job restores the data onto a new, fenced volume. (Old volumes are only inspected, and a survivor
-/// needs no Job.) The result is status.plan, which has an ID, an expiry time and a summary of what would be lost. The
-/// requester confirms by copying that ID to spec.confirm. A premature confirmation is refused, so a reapplied or
-/// restored manifest cannot start a restore. The controller repeats its checks and updates observedGeneration; only
-/// then does the planner see the confirmation. The planner runs <see cref="RestoreChecks"/> again, stores the recovery
-/// in the cluster's status, and stops the members. This controller copies the progress and the outcome from there to
-/// the KvRestore. All state is in Kubernetes objects, so a restarted operator continues where it stopped. If the plan
-/// has not begun within <see cref="RestoreChecks.PlanLife"/>, or the cluster has departed from the basis, the restore
-/// expires: the cluster is unchanged, and the prepared volume is deleted.</remarks>
+/// keeps serving: a Job restores the data onto a new, fenced volume. (Old volumes are only inspected, and
+/// <see cref="RecoveryPlans"/> compares the sources for a lost quorum.) The result is status.plan, which has an ID, an
+/// expiry time and a summary of what would be lost. The requester confirms by copying that ID to spec.confirm. A
+/// premature confirmation is refused, so a reapplied or restored manifest cannot start a restore. The controller
+/// repeats its checks and updates observedGeneration; only then does the planner see the confirmation. The planner runs
+/// <see cref="RestoreChecks"/> again, stores the recovery in the cluster's status, and stops the members. This
+/// controller copies the progress and the outcome from there to the KvRestore. All state is in Kubernetes objects, so a
+/// restarted operator continues where it stopped. If the plan has not begun within
+/// <see cref="RestoreChecks.PlanLife"/>, or the cluster has departed from the basis, the restore expires: the cluster
+/// is unchanged, and the prepared volume is deleted.</remarks>
 public sealed class RestoreReconciler(
     IKubernetesClient client,
     IClusterObjects cached,
@@ -86,8 +87,9 @@ public sealed class RestoreReconciler(
             return AtOnce;
         if (hasPreparedVolume)
         {
-            bool IsNeeded(string uid) => uid == view.Observed.Record.Recovery?.RestoreUid ||
-                restores.Any(each => each.Uid() == uid && !RestoreReader.IsOver(each));
+            bool isSwitching = view.Observed.Record.Recovery is { Source: not RecoverySource.Survivor };
+            bool IsNeeded(string uid) => (isSwitching && uid == view.Observed.Record.Recovery!.RestoreUid) ||
+                restores.Any(each => each.Uid() == uid && !RestoreReader.IsOver(each) && !KeepsSurvivor(each));
             await _preparation.SweepAsync(@namespace, name, IsNeeded, cancellationToken);
         }
 
@@ -111,6 +113,10 @@ public sealed class RestoreReconciler(
     /// <summary>Whether a KvRestore has ended and its status is up to date, so that it needs no further work.</summary>
     private static bool IsAtRest(V1KvRestore restore) => RestoreReader.IsOver(restore) &&
         restore.Status.Conditions is not null && restore.Status.ObservedGeneration == restore.Generation();
+
+    /// <summary>Whether a KvRestore's plan rebuilds the cluster from a survivor, and so needs no new volume.</summary>
+    private static bool KeepsSurvivor(V1KvRestore restore) =>
+        restore.Status.Plan is not null && RestoreReader.SourceOf(restore) == RecoverySource.Survivor;
 
     /// <summary>Takes each of a cluster's KvRestores one step further, in the order of their queue, and saves their
     /// statuses. The method returns early when a KvRestore changes its phase.</summary>
@@ -202,7 +208,7 @@ public sealed class RestoreReconciler(
         if (claim is null or { Metadata.DeletionTimestamp: not null })
             return RestoreStep.Fail($"The claim {claimName}, which has the restored data, was deleted");
 
-        if (RestoreReader.IsConfirmed(restore) && context.From.Survivor is null)
+        if (RestoreReader.IsConfirmed(restore) && !KeepsSurvivor(restore))
         {
             RestoreStep? rejected = await _preparation.TryPodAsync(context, observed.Recovery.Member, token);
             if (rejected is not null)
@@ -268,13 +274,13 @@ public sealed class RestoreReconciler(
             .Where(volume => volume.Recovery == layout.Cluster.Status.LastRecovery?.Number),
     ];
 
-    /// <summary>Takes the first step of a KvRestore that may begin. A restore from a surviving member or a standby site
-    /// needs no data prepared, and goes on to its plan. Any other restore enters the phase Preparing, with a basis: the
-    /// state of the cluster for which the data is prepared.</summary>
+    /// <summary>Takes the first step of a KvRestore that may begin. A promotion, and a recovery that has nothing to
+    /// read, go on to their plan. Any other restore enters the phase Preparing, with a basis: the state of the cluster
+    /// for which the data is prepared.</summary>
     private async Task<RestoreStep> AdmitAsync(RestoreContext context, CancellationToken token)
     {
-        if (context.From.Survivor is not null)
-            return RestorePlans.OfSurvivor(context);
+        if (context.From.Survivor is not null && new RecoveryPlans(context) is { NeedsReading: false } plans)
+            return plans.Next(job: null);
         if (context.From.Standby is not null)
             return await AdmitPromotionAsync(context, token);
         V1KvSnapshot? snapshot = context.From.Snapshot is { Name: var name }
@@ -283,7 +289,10 @@ public sealed class RestoreReconciler(
         if (RestoreRevision.RefuseTooLow(context, snapshot?.Status.Revision) is { } refusal)
             return refusal;
         string? member = null;
-        if (context.From.OldVolumes is null)
+        bool fillsVolume = context.From.Survivor is null
+            ? context.From.OldVolumes is null
+            : context.Layout.ArchiveDestination is not null;
+        if (fillsVolume)
         {
             // Reserve a member number in the cluster's status. The restored data holds its member's name, so no other
             // member may get that number.

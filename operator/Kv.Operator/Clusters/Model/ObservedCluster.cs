@@ -64,6 +64,9 @@ public sealed record ObservedCluster
     /// <summary>The KvRestores that a user has confirmed, and that have not ended or been withdrawn.</summary>
     public IReadOnlyList<ObservedRestore> Restores { get; init; } = [];
 
+    /// <summary>Whether a KvRestore is comparing the surviving members' logs, to plan a recovery.</summary>
+    public bool AreSurvivorsCompared { get; init; }
+
     /// <summary>The status of the restored cluster's first member (<see cref="RecoveryRecord.Successor"/>) while a
     /// KvRestore replaces the cluster's data. It is null unless that member serves as the only member of its
     /// cluster.</summary>

@@ -13,8 +13,11 @@ public sealed record ObservedRestore(RecoveryRecord Recovery, ulong ClusterId)
     public bool NeedsQuorumLoss { get; init; }
 
     /// <summary>Whether the KvRestore asks to rebuild the cluster from a surviving member but names none, so that the
-    /// member with the most recent Raft log must be used.</summary>
+    /// source with the most recent Raft log must be used.</summary>
     public bool WantsBestSurvivor { get; init; }
+
+    /// <summary>The revision of the data that the plan names; null if there is no plan, or if it names none.</summary>
+    public long? Revision { get; init; }
 
     /// <summary>Whether a user has chosen the revision at which the restored cluster begins, and the restore's plan
     /// warns that this revision may be lower than one that clients have already seen.</summary>

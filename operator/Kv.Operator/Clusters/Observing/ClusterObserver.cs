@@ -177,7 +177,12 @@ internal sealed class ClusterObserver(
         }
 
         IReadOnlyList<V1KvRestore> restores = await objects.RestoresOfAsync(layout.Namespace, layout.Name, token);
-        return observed with { Restores = RestoreReader.Confirmed(restores, layout) };
+        return observed with
+        {
+            Restores = RestoreReader.Confirmed(restores, layout),
+            AreSurvivorsCompared =
+                restores.Any(each => RestoreReader.IsComparing(each) && RestoreReader.IsAsked(each, layout)),
+        };
     }
 
     /// <summary>Adds the facts that matter only in some situations, such as an upgrade or a change of TLS. The API

@@ -117,6 +117,10 @@ public static class ClusterPlan
         // recreate pods, because the pod template is derived from the recorded step.
         new("switch TLS", ProgressReason.SwitchingTls, TlsRules.Advance),
 
+        // Reads the volumes of silent members while a KvRestore chooses the source for a recovery. This rule precedes
+        // "recreate pod", which would start such a member again instead.
+        new("inspect survivors", ProgressReason.Recovering, SurvivorInspectionRules.Inspect),
+
         // Deletes a pod that has ended for good, or that fails with its settings and should get other settings. This
         // rule precedes "wait for quorum", because the operator must be able to take back bad settings, or to apply
         // corrected settings, when those settings have cost the quorum.

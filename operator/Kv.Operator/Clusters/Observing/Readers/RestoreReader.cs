@@ -16,6 +16,11 @@ internal static class RestoreReader
     public static bool IsCommitted(V1KvRestore restore) => restore.Status.ObservedUid == restore.Uid() &&
         restore is { Spec.From.Standby: not null, Status.Phase: RestorePhase.Switching };
 
+    /// <summary>Whether a KvRestore for a lost quorum is still comparing the surviving members and the archive, and so
+    /// has not chosen its source.</summary>
+    public static bool IsComparing(V1KvRestore restore) =>
+        restore is { Spec.From.Survivor: not null, Status.Phase: RestorePhase.Preparing };
+
     /// <summary>Whether the user has approved a restore by copying the ID of its plan into spec.confirm. A status that
     /// a backup tool has copied from another KvRestore does not count.</summary>
     public static bool IsConfirmed(V1KvRestore restore) =>
@@ -56,9 +61,11 @@ internal static class RestoreReader
     }
 
     /// <summary>Returns where a KvRestore takes its data from: a surviving member, a snapshot, the continuous backup of
-    /// the log (the archive), a standby's volume, or the old volumes that an earlier restore has kept.</summary>
+    /// the log (the archive), a standby's volume, or the old volumes that an earlier restore has kept. A
+    /// KvRestore that asks for a survivor takes the archive instead if its plan names a timeline.</summary>
     public static RecoverySource SourceOf(V1KvRestore restore) => restore.Spec.From switch
     {
+        { Survivor: not null } when restore.Status.Plan?.Timeline is not null => RecoverySource.Archive,
         { Survivor: not null } => RecoverySource.Survivor,
         { Snapshot: not null } => RecoverySource.Snapshot,
         { Archive: not null } => RecoverySource.Archive,
@@ -96,7 +103,7 @@ internal static class RestoreReader
         var recovery = new RecoveryRecord(request, basis.Recovery ?? 0)
         {
             Source = SourceOf(restore),
-            Member = basis.Member ?? "",
+            Member = IsComparing(restore) ? "" : basis.Member ?? "",
             Snapshot = restore.Spec.From.Snapshot?.Name ?? "",
             RestoreUid = restore.Uid(),
             Seal = SealRequest.IdOf(restore),
@@ -110,6 +117,7 @@ internal static class RestoreReader
             QuorumLostSince = RecordConverter.ToTime(basis.QuorumLostSince),
             NeedsQuorumLoss = NeedsQuorumLoss(restore),
             WantsBestSurvivor = restore.Spec.From.Survivor is { Member: null },
+            Revision = restore.Status.Plan?.Revision,
             MayGoBack = basis.SafeRevision is not null,
             ExpiresAt = IsCommitted(restore) ? null : RecordConverter.ToTime(restore.Status.Plan?.ExpiresAt),
         };

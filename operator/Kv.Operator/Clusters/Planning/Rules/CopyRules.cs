@@ -262,9 +262,11 @@ internal static class CopyRules
         bool isStartChosen = context.Members.Count > 0 ||
             context.Observed.Volumes.Any(volume => volume is { IsOurs: true, IsRetained: false });
 
-        // An inspection pod stays if it is testing whether the replacement of a failed member can be scheduled.
+        // An inspection pod stays if it is testing whether the replacement of a failed member can be scheduled, or
+        // if a recovery needs its result.
         ObservedPod? pod = context.Observed.Pods
             .Where(pod => pod.Inspection is not null && !VacancyRules.Reserves(context, pod))
+            .Where(pod => !SurvivorInspectionRules.Holds(context, pod))
             .OrderBy(pod => pod.IsTerminating).FirstOrDefault();
         if (!isStartChosen || pod is null)
             return null;

@@ -46,8 +46,15 @@ public static class RestoreChecks
                 "so clients could see revisions go back.";
         }
 
-        // The remaining checks apply only if the cluster is rebuilt from the data of one surviving member.
-        if (recovery.Source != RecoverySource.Survivor)
+        if (restore.WantsBestSurvivor && recovery.Source == RecoverySource.Archive)
+        {
+            return Survivors(context).FirstOrDefault(each => each.Answer?.Revision > restore.Revision) is { } ahead
+                ? $"{ahead.Name} has come back, and has later writes than the archive."
+                : null;
+        }
+
+        // The remaining checks apply only once a surviving member has been chosen to supply the data.
+        if (recovery is not { Source: RecoverySource.Survivor, Member.Length: > 0 })
             return null;
         if (ProblemOfSurvivor(context, recovery.Member) is { } problem)
             return problem;
@@ -151,6 +158,18 @@ public static class RestoreChecks
         context.Observed.Volumes.FirstOrDefault(volume => volume.Member == recovery.Member &&
             volume is { IsOurs: true, IsTerminating: false, IsLost: false, Origin: VolumeOrigin.Here });
 
+    /// <summary>Returns how recent the member's log is, for comparison with other members, or null if the member does
+    /// not answer. Images of earlier releases report only their commit index. So if any member lacks the last entry's
+    /// term and index, all members are compared by their commit index, and the term is 0.</summary>
+    public static (ulong Term, ulong Index)? RecencyOf(PlanContext context, MemberContext member)
+    {
+        if (member.Answer is not { } answer)
+            return null;
+        if (context.Observed.Answers.All(each => each.LastEntry is not null))
+            return answer.LastEntry;
+        return (0UL, answer.RaftIndex);
+    }
+
     /// <summary>Checks a KvRestore that promotes a standby (a cluster that only replays another site's log) to a
     /// serving cluster. Returns the reason why the promotion must never begin, or null if it is still valid. It is void
     /// if the standby was promoted already, or if the standby has moved to another volume before the promotion was
@@ -192,17 +211,5 @@ public static class RestoreChecks
         if (hasNewSpecWorked || awaitsWindow || context.Rollout.IsStopped)
             return null;
         return "a member to run with the changed spec, which the restored cluster gets";
-    }
-
-    /// <summary>Returns how recent the member's log is, for comparison with other members, or null if the member does
-    /// not answer. Images of earlier releases report only their commit index. So if any member lacks the last entry's
-    /// term and index, all members are compared by their commit index.</summary>
-    private static (ulong Term, ulong Index)? RecencyOf(PlanContext context, MemberContext member)
-    {
-        if (member.Answer is not { } answer)
-            return null;
-        if (context.Observed.Answers.All(each => each.LastEntry is not null))
-            return answer.LastEntry;
-        return (0UL, answer.RaftIndex);
     }
 }
