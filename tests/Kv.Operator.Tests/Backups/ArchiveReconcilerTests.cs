@@ -312,18 +312,22 @@ public sealed class ArchiveReconcilerTests
         Assert.Equal("True", site.Verified?.Status);
     }
 
-    [Fact]
-    public async Task A_new_cluster_restores_a_moment_of_another_ones_archive()
+    [Theory]
+    [InlineData(SnapshotSource.DefaultBump)]
+    [InlineData(0)] // Without the flag, kv-node would raise the revision.
+    public async Task A_new_cluster_restores_a_moment_of_another_ones_archive(long bump)
     {
         using var harness = new Harness(1);
         using var backups = new SnapshotHarness(harness);
         backups.AddSecret();
         var moment =
             new ArchiveMoment { Destination = SnapshotHarness.ToS3(), Cluster = "old", Time = "2026-01-01T00:00:00Z" };
-        harness.Change(cluster => cluster.Spec.Bootstrap = new() { FromSnapshot = new() { Archive = moment } });
+        harness.Change(cluster =>
+            cluster.Spec.Bootstrap = new() { FromSnapshot = new() { Archive = moment, BumpRevision = bump } });
 
         await harness.StepUntilAsync(() => harness.Api.All<V1Pod>().Count > 0);
 
+        Assert.Contains($"--bump-revision={bump}", harness.Api.All<V1Pod>()[0].Spec.InitContainers![0].Args!);
         Assert.Equal(
             ["archive", "restore", "--from=s3://b/default/old.archive/", "--to-time=2026-01-01T00:00:00Z"],
             harness.Api.All<V1Pod>()[0].Spec.InitContainers![0].Args!.Take(4).Select(WithBucketB));

@@ -53,13 +53,14 @@ public sealed class RecoverySourceTests
     public async Task In_random_worlds_no_source_has_a_later_log_than_the_planned_one()
     {
         using Harness lost = await LoseQuorumAsync(replicas: 5, survivors: 2);
+        string[] sources = ["demo-0", "demo-1", "the archive"];
         for (int seed = 0; seed < 40; seed++)
         {
             var random = new Random(seed);
             using Harness world = lost.Fork();
-            Dictionary<string, (int Term, int Index)> ends = new[] { "demo-0", "demo-1", "the archive" }
-                .ToDictionary(name => name, _ => (random.Next(2, 4), random.Next(50, 54)));
-            foreach (string member in new[] { "demo-0", "demo-1" })
+            Dictionary<string, (int Term, int Index)> ends =
+                sources.ToDictionary(name => name, _ => (random.Next(2, 4), random.Next(50, 54)));
+            foreach (string member in sources[..2])
                 SetLog(world, member, ends[member].Term, ends[member].Index, hasRestarted: random.Next(2) == 0);
             SetArchive(world, ends["the archive"].Term, ends["the archive"].Index);
             if (random.Next(4) == 0 && ends.Remove("the archive"))

@@ -26,8 +26,9 @@ public static class SurvivorInspectionRules
     {
         bool isRefused = context.Observed.Refusals.Any(
             refusal => refusal.Action is ClusterAction.InspectVolume inspect && inspect.Member == survivor.Name);
-        return survivor.Answer is null && !isRefused && survivor.Pod is null or { Inspection: not null } or
-            { ReadySince: null, NodeDownSince: null, Problem: not PodProblem.Unschedulable };
+        bool mayStop = survivor.Pod is { ReadySince: null, NodeDownSince: null, Problem: not PodProblem.Unschedulable };
+        bool isStopped = survivor.Pod is null or { Inspection: not null };
+        return survivor.Answer is null && !isRefused && (mayStop || isStopped);
     }
 
     /// <summary>Whether an inspection pod must stay, because a KvRestore has yet to use its result.</summary>
