@@ -133,11 +133,6 @@ public sealed class ArchiveReader
         };
     }
 
-    /// <summary>The highest revision that clients of a timeline's cluster, or of a related one, are known to have seen.
-    /// </summary>
-    public long HighestRevisionNear(RestorePoint point) =>
-        RelatedTo(Windows.First(each => each.Timeline.Number == point.Timeline)).Max(each => each.Until.Revision);
-
     /// <summary>Returns what a data directory that was restored to this point records about its origin.</summary>
     /// <param name="result">What the restore reports.</param>
     public RestoreOrigin OriginOf(RestorePoint point, string result)
@@ -145,9 +140,8 @@ public sealed class ArchiveReader
         TimelineWindow window = Windows.First(each => each.Timeline.Number == point.Timeline);
         Lineage lineage = History.LineageOf(window.Timeline.Record!);
 
-        // If this site was promoted back since, the members must know that the restored clusters' marks are outdated.
-        IReadOnlyList<string> takenOverSince = History.LineageOf(Windows[^1].Timeline.Record!).TakenOver;
-        IEnumerable<string> outdated = lineage.RestoredFrom.Intersect(takenOverSince);
+        // If this site was promoted back since, the members must know that the marks from before are outdated.
+        IReadOnlyList<string> outdated = History.LineageOf(Windows[^1].Timeline.Record!).TakenOver;
         return new RestoreOrigin($"{_folder.Url}, timeline {point.Timeline}, entry {point.Index}", Result: result)
         {
             Link = new DataLink(LinkKind.Restore, point.ClusterId)
