@@ -21,6 +21,9 @@ public static class Names
     /// <summary>Follows a standby's name in the name of its copy of the source's issued certificates.</summary>
     public const string SourceCertificatesSuffix = "-source-certificates";
 
+    /// <summary>The key under which those two Secrets hold the certificates.</summary>
+    public const string CertificateRegisterKey = "register.json.gz";
+
     // Labels.
     public const string AppName = "app.kubernetes.io/name";
     public const string AppNameValue = "kv-node";

@@ -12,7 +12,8 @@ namespace Kv.Server.Crypto;
 ///   CertificateList ::= SEQUENCE { tbsCertList, signatureAlgorithm, signature }
 ///   tbsCertList     ::= SEQUENCE { version?, algorithm, issuer, thisUpdate, nextUpdate?,
 ///                                  SEQUENCE OF SEQUENCE { serial, date, extensions? }?, [0] extensions? }
-/// </code></summary>
+/// </code>
+/// A file from the operator can also have blocks of <see cref="RevokedUsers"/>.</summary>
 internal sealed class RevokedCertificates
 {
     private const string Label = "X509 CRL";
@@ -23,6 +24,7 @@ internal sealed class RevokedCertificates
         ["2.5.4.3", "2.5.4.5", "2.5.4.6", "2.5.4.7", "2.5.4.8", "2.5.4.9", "2.5.4.10", "2.5.4.11", "2.5.4.17"];
 
     private readonly HashSet<(string Issuer, string Serial)> _entries = [];
+    private readonly RevokedUsers _users = new();
 
     private RevokedCertificates()
     {
@@ -39,8 +41,11 @@ internal sealed class RevokedCertificates
         var revoked = new RevokedCertificates();
         try
         {
-            foreach (byte[] list in ListsIn(files[0]))
+            List<PemBlock> blocks = PemBlock.ReadAll(files[0].Content);
+            foreach (byte[] list in ListsIn(files[0], blocks))
                 revoked.Add(list);
+            foreach (PemBlock block in blocks.Where(each => each.Label == RevokedUsers.Label))
+                revoked._users.Add(block.Content);
         }
         catch (AsnContentException fault)
         {
@@ -62,12 +67,12 @@ internal sealed class RevokedCertificates
     public bool Contains(X509Certificate2 certificate)
     {
         string issuer = ReadIssuer(new AsnReader(certificate.IssuerName.RawData, AsnEncodingRules.DER));
-        return _entries.Contains((issuer, ToText(certificate.SerialNumberBytes.Span)));
+        return _entries.Contains((issuer, ToText(certificate.SerialNumberBytes.Span))) || _users.Contains(certificate);
     }
 
-    private static List<byte[]> ListsIn(TlsFile file)
+    private static List<byte[]> ListsIn(TlsFile file, List<PemBlock> blocks)
     {
-        List<PemBlock> lists = PemBlock.ReadAll(file.Content).FindAll(block => block.Label == Label);
+        List<PemBlock> lists = blocks.FindAll(block => block.Label == Label);
         if (lists.Count > 0 && lists.TrueForAll(list => list.Fault is not null))
             throw new TlsFileException($"{file.Path}: x509: malformed crl: {lists[0].Fault}");
         lists.RemoveAll(list => list.Fault is not null);

@@ -101,7 +101,7 @@ internal sealed class SwitchoverCommand(ClusterChange source, ClusterChange stan
         return $"{ClusterView.Restores}/{(await RestoreInPlace.BeginAsync(standby, Origin(), null)).Name()}";
     }
 
-    /// <summary>Tells the standby which certificates the source has revoked since the standby was created.</summary>
+    /// <summary>Tells the standby which certificates the source has issued and revoked since the last copy.</summary>
     private async Task CopyRevocationsAsync(ClusterView from, ClusterView to)
     {
         var sites = new SiteReader(source.Kubectl, standby.Kubectl with { Namespace = to.Namespace });
@@ -114,8 +114,8 @@ internal sealed class SwitchoverCommand(ClusterChange source, ClusterChange stan
         {
             // A person who may switch over need not have access to Secrets.
             source.Screen.Line(
-                "Warning: The standby may accept certificates that the source has revoked, because their list cannot " +
-                $"be copied: {exception.Message}",
+                "Warning: The standby may accept certificates that the source has revoked, and refuse those that " +
+                $"replaced them, because their list cannot be copied: {exception.Message}",
                 Tone.Warning);
         }
     }

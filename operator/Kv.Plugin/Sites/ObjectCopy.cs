@@ -39,7 +39,7 @@ internal sealed record ObjectCopy(string Kind, string Name, CopyState State, str
     /// <summary>Creates the copy at the standby's site, if that is needed.</summary>
     public async Task WriteAsync(Kubectl standby)
     {
-        if (State != CopyState.ToCreate)
+        if (State != CopyState.ToCreate && !Replaces)
             return;
         Kubectl site = standby with { Namespace = Manifest.Text("metadata.namespace") };
         await (Replaces ? site.ReplaceAsync(Manifest!) : site.CreateAsync(Manifest!));

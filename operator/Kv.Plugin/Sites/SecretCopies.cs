@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json.Nodes;
 using Kv.Operator.Api;
 using Kv.Plugin.Clusters;
@@ -58,8 +59,21 @@ internal sealed class SecretCopies(SiteReader sites, ClusterView source, string 
         if (await sites.ReadOriginalAsync(Secret, source + Names.IssuedCertificatesSuffix) is not { } original)
             return null;
         ObjectCopy copy = await sites.CompareAsync(
-            Secret, original, standby + Names.SourceCertificatesSuffix, "keeps revoked certificates out");
-        return copy.State == CopyState.Differs ? copy with { State = CopyState.ToCreate, Replaces = true } : copy;
+            Secret,
+            original,
+            standby + Names.SourceCertificatesSuffix,
+            "keeps revoked certificates out",
+            Names.CertificateRegisterKey);
+
+        // An unchanged record is written too, with a new time. That shows the standby that the source's certificates
+        // still work, even if the standby has revoked their user in the meantime.
+        copy.Manifest!["data"]!["copied-at"] =
+            Convert.ToBase64String(Encoding.UTF8.GetBytes($"{DateTimeOffset.UtcNow:O}"));
+        return copy with
+        {
+            State = copy.State == CopyState.Differs ? CopyState.ToCreate : copy.State,
+            Replaces = copy.State != CopyState.ToCreate,
+        };
     }
 
     // The Secret for a site's own bucket is expected to differ between the sites, so a difference is not reported.

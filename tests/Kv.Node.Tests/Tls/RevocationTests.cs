@@ -1,4 +1,6 @@
 using System.Formats.Asn1;
+using System.Security.Cryptography;
+using System.Text;
 using Kv.Client.Tls;
 using Kv.Server.Crypto;
 using Kv.Server.Tls;
@@ -84,6 +86,29 @@ public sealed class RevocationTests
         Assert.EndsWith(Revoked, Judge(list, [Leaf], [Issuing with { Serial = 2 }]));
         Assert.Null(Judge(list, [Leaf with { Serial = 2 }], [Issuing]));
     }
+
+    [Fact]
+    public void A_revoked_user_loses_the_certificates_that_were_valid_at_that_time_unless_they_are_spared()
+    {
+        using var leaf = Leaf.Load();
+        var validFrom = new DateTimeOffset(leaf.NotBefore.ToUniversalTime());
+        string? JudgeWith(string user, DateTimeOffset time, params string[] spared) => Judge(
+            WithBlock(RevokedUsers.Write("00", [(UserSerials.TagOfUser(leaf.IssuerName, user), time)], spared)),
+            [Leaf],
+            [Issuing]);
+
+        Assert.EndsWith(Revoked, JudgeWith("leaf", validFrom));
+        Assert.Null(JudgeWith("leaf", validFrom.AddSeconds(-1)));
+        Assert.Null(JudgeWith("leaf", validFrom, spared: "01"));
+        Assert.Null(JudgeWith("another", validFrom));
+    }
+
+    [Fact]
+    public void A_damaged_block_of_revoked_users_makes_the_file_invalid() => Assert.Throws<TlsFileException>(
+        () => Judge(WithBlock(PemEncoding.WriteString(RevokedUsers.Label, [1, 2, 3])), [Leaf], [Issuing]));
+
+    private static byte[] WithBlock(string pem) =>
+        Encoding.ASCII.GetBytes($"{PemEncoding.WriteString("X509 CRL", ListOf("another"))}\n{pem}");
 
     private static byte[] ListOf(string issuer) => ListOf(CertificateDraft.EncodeName(issuer));
 

@@ -334,11 +334,20 @@ public sealed class RevocationTests : IDisposable
             Assert.False(register.TryAdd(Next(0)));
         }
 
-        byte[] stored = new StoredRegister(register.Records).ToBytes();
+        register.Revoke(_ => true, now);
+        register.UpdateRevokedUsers(now);
+        byte[] stored = new StoredRegister(register.Records) { Users = register.RevokedUsers }.ToBytes();
         Assert.InRange(stored.Length, 1, 1_000_000);
         var secret = new V1Secret { Data = new Dictionary<string, byte[]> { [StoredRegister.Key] = stored } };
         Assert.Equal(register.Records, StoredRegister.Read(secret)!.Certificates);
-        Assert.InRange(RevocationList.Of(register.Records.Take(RevocationList.EntriesMax)).Length, 1, 220 << 10);
+        foreach (int count in (int[])[2 * CertificateRegister.PerAuthorityMax, 2000, 0])
+        {
+            HashSet<CertificateRecord> expired = [.. register.Records.Skip(count)];
+            register.Forget(expired.Contains);
+            var list = MembersList.Of(register, salvaged: null, "u-1", now);
+            Assert.False(list.IsComplete);
+            Assert.InRange(list.Pem.Length, 200 << 10, 220 << 10);
+        }
     }
 
     /// <summary>Renews the certificate on request, and returns the old one after its overlap.</summary>

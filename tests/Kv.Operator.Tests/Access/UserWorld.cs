@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using k8s.Models;
+using Kv.Client.Tls;
 using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
 using Kv.Operator.Resources.MemberPods;
@@ -13,9 +14,9 @@ internal sealed class UserWorld : IDisposable
 {
     public const string Register = "demo-issued-certificates";
 
-    public UserWorld(bool? isAuthEnabled = true, int replicas = 1)
+    public UserWorld(bool? isAuthEnabled = true, int replicas = 1, string uid = "u-1")
     {
-        World = new Harness(replicas, new TlsSpec { Client = new() { RequireClientCertificate = true } });
+        World = new Harness(replicas, new TlsSpec { Client = new() { RequireClientCertificate = true } }, uid: uid);
         World.Auth = new SimulatedAuth(World);
         World.Change(cluster => cluster.Spec.Auth = new AuthSpec { Enabled = isAuthEnabled });
     }
@@ -50,12 +51,20 @@ internal sealed class UserWorld : IDisposable
     /// <summary>Whether the list of every member has the certificate.</summary>
     public bool IsRevoked(string pem)
     {
-        using var certificate = X509Certificate2.CreateFromPem(pem);
         V1Pod[] pods = [.. Api.All<V1Pod>()];
         Assert.NotEmpty(pods);
         return Array.TrueForAll(
-            pods,
-            pod => RevocationMount.IsIn(pod) && ListsIn(pod.GetAnnotation(Names.RevokedCertificates)).Any(Contains));
+            pods, pod => RevocationMount.IsIn(pod) && IsListed(pem, pod.GetAnnotation(Names.RevokedCertificates)));
+    }
+
+    /// <summary>Whether a member with this file refuses the certificate.</summary>
+    public static bool IsListed(string pem, string file)
+    {
+        using var certificate = X509Certificate2.CreateFromPem(pem);
+        var users = new RevokedUsers();
+        foreach (byte[] block in BlocksIn(file, RevokedUsers.Label))
+            users.Add(block);
+        return users.Contains(certificate) || BlocksIn(file, "X509 CRL").Any(Contains);
 
         bool Contains(byte[] list) => list.AsSpan().IndexOf(certificate.IssuerName.RawData) >= 0 &&
             list.AsSpan().IndexOf(certificate.SerialNumberBytes.Span) >= 0;
@@ -63,11 +72,12 @@ internal sealed class UserWorld : IDisposable
 
     public void Dispose() => World.Dispose();
 
-    private static IEnumerable<byte[]> ListsIn(string text)
+    private static IEnumerable<byte[]> BlocksIn(string text, string label)
     {
         while (PemEncoding.TryFind(text, out PemFields fields))
         {
-            yield return Convert.FromBase64String(text[fields.Base64Data]);
+            if (text[fields.Label] == label)
+                yield return Convert.FromBase64String(text[fields.Base64Data]);
             text = text[fields.Location.End..];
         }
     }

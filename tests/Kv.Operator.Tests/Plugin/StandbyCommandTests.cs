@@ -79,15 +79,21 @@ public sealed class StandbyCommandTests(ApiServerFixture api) : IClassFixture<Ap
     public async Task Each_run_replaces_the_standbys_copy_of_the_issued_certificates()
     {
         string[] copy = [.. Command, "--bucket=west", "--secrets-only"];
-        await CreateAsync(_east, SecretWith("demo-issued-certificates", "register: first"));
-        await Plugin.RunAsync(copy);
-        Assert.Equal("Zmlyc3Q=", (await GetAsync("secret/demo-source-certificates")).Text("data.register"));
+        async Task<JsonNode> CopyAsync()
+        {
+            await Plugin.RunAsync(copy);
+            return (await GetAsync("secret/demo-source-certificates"))["data"]!;
+        }
+
+        await CreateAsync(_east, SecretWith("demo-issued-certificates", "register.json.gz: first"));
+        JsonNode first = await CopyAsync();
+        Assert.Equal("Zmlyc3Q=", first["register.json.gz"].Text());
+        Assert.NotEqual(first.Text("copied-at"), (await CopyAsync()).Text("copied-at"));
 
         await api.Kubectl.RunAsync("delete", "secret", "demo-issued-certificates", "-n", _east);
-        await CreateAsync(_east, SecretWith("demo-issued-certificates", "register: second"));
-        await Plugin.RunAsync(copy);
+        await CreateAsync(_east, SecretWith("demo-issued-certificates", "register.json.gz: second"));
 
-        Assert.Equal("c2Vjb25k", (await GetAsync("secret/demo-source-certificates")).Text("data.register"));
+        Assert.Equal("c2Vjb25k", (await CopyAsync())["register.json.gz"].Text());
     }
 
     [Fact]

@@ -33,17 +33,18 @@ public sealed class Harness : IDisposable
     /// <param name="replicas">The desired number of members.</param>
     /// <param name="tls">The TLS settings. What they leave out is turned off.</param>
     /// <param name="isCacheBehind">Whether the operator first reads from a cache that may lag.</param>
-    public Harness(int replicas = 3, TlsSpec? tls = null, bool isCacheBehind = false)
-        : this(from: null, new ManualTime(Start), isCacheBehind)
+    /// <param name="uid">The KvCluster's UID.</param>
+    public Harness(int replicas = 3, TlsSpec? tls = null, bool isCacheBehind = false, string uid = Uid)
+        : this(from: null, new ManualTime(Start), isCacheBehind, uid)
     {
         Api.Add(new V1KvCluster
         {
-            Metadata = new() { Name = "demo", NamespaceProperty = "default", Uid = Uid },
+            Metadata = new() { Name = "demo", NamespaceProperty = "default", Uid = uid },
             Spec = new KvClusterSpec { Replicas = replicas, Tls = Ports.Only(tls) },
         });
     }
 
-    private Harness(Harness? from, ManualTime clock, bool isCacheBehind)
+    private Harness(Harness? from, ManualTime clock, bool isCacheBehind, string uid = Uid)
     {
         Clock = clock;
         Api = from?.Api.Copy(CallFaultInjector, clock) ?? new MemoryApi(CallFaultInjector, clock);
@@ -51,7 +52,7 @@ public sealed class Harness : IDisposable
         Kubelet = new SimulatedKubelet(Api, Members, clock);
         Snapshots = new SimulatedSnapshots(Api, clock);
         Restores = new SimulatedRestores(this);
-        Invariants = new SafetyInvariants(Api, Members, Uid);
+        Invariants = new SafetyInvariants(Api, Members, uid);
         CallFaultInjector.CheckInvariants = Invariants.Judge;
         Cache = new LaggingObjects(Api);
         _cached = isCacheBehind ? Cache : new LiveObjects(Api);

@@ -439,7 +439,8 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         IssuedCertificate leaf = secret is not null && CanKeepCertificate(secret, names, authority)
             ? new IssuedCertificate(secret.Text(TlsSecrets.CertificateKey), secret.Text(TlsSecrets.PrivateKey))
             : authority.Signer.Issue(
-                subject.Usual, names, now, AuthorityPlan.LeafLife, RandomNumberGenerator.GetBytes(16));
+                subject.Usual, names, now, AuthorityPlan.LeafLife,
+                authority.Signer.NewSerial(subject.Usual, layout.Uid));
         bool isShownToClients = name == layout.ClientTlsSecret;
         var texts = new Dictionary<string, string>
         {

@@ -83,6 +83,13 @@ public sealed record IssuedCertificate(string Certificate, string Key)
         return made.ExportCertificatePem();
     }
 
+    /// <summary>Returns a serial number with which this CA can issue a certificate to a user of a KvCluster.</summary>
+    public byte[] NewSerial(string user, string clusterUid)
+    {
+        using var authority = X509Certificate2.CreateFromPem(Certificate);
+        return UserSerials.Create(authority.SubjectName, user, clusterUid);
+    }
+
     /// <summary>Issues a certificate for server and client authentication from this CA.</summary>
     /// <param name="subject">The common name; null for none.</param>
     /// <param name="names">The subject alternative names: host names and IP addresses.</param>

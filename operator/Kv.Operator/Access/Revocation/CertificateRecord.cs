@@ -30,6 +30,10 @@ internal sealed record CertificateRecord(string Issuer, string Serial, DateTimeO
     /// <summary>Whether the record comes from the cluster that this cluster has followed as a standby.</summary>
     public bool IsFromSource { get; init; }
 
+    /// <summary>Whether only a standby has revoked this certificate of its source. The source decides which of its own
+    /// certificates work, so the next copy of its register replaces such a record.</summary>
+    public bool IsProvisional { get; init; }
+
     /// <param name="pem">A valid certificate.</param>
     public static CertificateRecord Of(string pem, string user, string holder)
     {

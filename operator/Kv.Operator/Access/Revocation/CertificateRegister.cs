@@ -1,4 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
+using Kv.Operator.Access.Certificates;
 
 namespace Kv.Operator.Access.Revocation;
 
@@ -17,6 +18,10 @@ internal sealed class CertificateRegister
 
     private readonly Lock _lock = new();
     private readonly Dictionary<string, CertificateRecord> _bySerial = [];
+    private HashSet<RevokedUser> _revokedUsers = [];
+
+    /// <summary>Whether the register is that of a standby, whose source still serves.</summary>
+    public bool IsOfStandby { get; init; }
 
     /// <summary>A number that rises with each change.</summary>
     public long Version { get; private set; }
@@ -24,6 +29,16 @@ internal sealed class CertificateRegister
     /// <summary>All records, in a stable order.</summary>
     public CertificateRecord[] Records =>
         [.. Where(_ => true).OrderBy(record => record.Serial, StringComparer.Ordinal)];
+
+    /// <summary>The revoked users, the latest first.</summary>
+    public RevokedUser[] RevokedUsers
+    {
+        get
+        {
+            lock (_lock)
+                return [.. _revokedUsers.OrderByDescending(each => (each.At, each.User, each.Issuer))];
+        }
+    }
 
     public CertificateRecord[] Where(Func<CertificateRecord, bool> condition)
     {
@@ -44,6 +59,12 @@ internal sealed class CertificateRegister
     {
         lock (_lock)
             Put(_bySerial.TryGetValue(record.Serial, out var known) ? Revoked(known, record.RevokedAt) : record);
+    }
+
+    public void Add(RevokedUser user)
+    {
+        lock (_lock)
+            Version += _revokedUsers.Add(user) ? 1 : 0;
     }
 
     /// <summary>Adds the record of a new certificate, unless its CA has reached <see cref="PerAuthorityMax"/>.
@@ -68,8 +89,44 @@ internal sealed class CertificateRegister
         }
     }
 
-    public void Revoke(Func<CertificateRecord, bool> condition, DateTimeOffset at) =>
-        Change(condition, record => Revoked(record, at));
+    /// <summary>Revokes certificates, and with them those that other sites have issued to the same users.</summary>
+    public void Revoke(Func<CertificateRecord, bool> condition, DateTimeOffset at)
+    {
+        lock (_lock)
+        {
+            foreach (CertificateRecord record in Where(condition))
+            {
+                bool worksAtSource = record.IsFromSource && (record.RevokedAt is null || record.IsProvisional);
+                Put(Revoked(record, at) with { IsProvisional = IsOfStandby && worksAtSource });
+                Add(new RevokedUser(record.Issuer, record.User, at));
+            }
+        }
+    }
+
+    /// <summary>Notes which revoked users have a working certificate again, and keeps only the latest revocation of
+    /// each user. A user is forgotten once all certificates from before its revocation have expired.</summary>
+    public void UpdateRevokedUsers(DateTimeOffset now)
+    {
+        lock (_lock)
+        {
+            HashSet<string> working = [.. Where(record => !(record.RevokedAt <= now)).Select(record => record.User)];
+            RevokedUser Update(RevokedUser user) => (working.Contains(user.User), user.IsGone) switch
+            {
+                (true, true) => user with { IsGone = false, At = now },
+                (false, false) when user.At <= now => user with { IsGone = true },
+                _ => user,
+            };
+
+            IEnumerable<RevokedUser> updated = RevokedUsers
+                .Where(user => user.At + AuthorityPlan.LeafLife > now).Select(Update).OrderByDescending(user => user.At)
+                .DistinctBy(user => (user.Issuer, user.User, IsInForce: user.At <= now));
+
+            // One more user than the members' list can hold shows that the list is incomplete.
+            HashSet<RevokedUser> kept = [.. updated.Take(MembersList.UsersMax + 1)];
+            Version += kept.SetEquals(_revokedUsers) ? 0 : 1;
+            _revokedUsers = kept;
+        }
+    }
 
     /// <summary>Notes that a certificate is in its holder's Secret. If it supersedes the holder's other certificates,
     /// those are revoked after the <see cref="Overlap"/>.</summary>
@@ -101,7 +158,7 @@ internal sealed class CertificateRegister
     /// <param name="bundle">The trusted CAs, in PEM.</param>
     public void ForgetUntrusted(string bundle)
     {
-        if (Where(_ => true).Length <= RevocationList.EntriesMax)
+        if (Where(_ => true).Length + RevokedUsers.Length <= RevocationList.EntriesMax)
             return;
         var authorities = new X509Certificate2Collection();
         authorities.ImportFromPem(bundle);
@@ -109,6 +166,8 @@ internal sealed class CertificateRegister
         foreach (X509Certificate2 each in authorities)
             each.Dispose();
         Forget(record => !trusted.Contains(record.Issuer));
+        lock (_lock)
+            Version += _revokedUsers.RemoveWhere(user => !trusted.Contains(user.Issuer));
     }
 
     private static CertificateRecord Revoked(CertificateRecord record, DateTimeOffset? at) =>

@@ -2,6 +2,7 @@ using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Access.Certificates;
+using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
@@ -16,9 +17,10 @@ internal sealed class RegisterSecret(IKubernetesClient client, ClusterLayout lay
     private Task _writing = Task.CompletedTask;
     private V1Secret? _found;
     private SalvagedList? _salvaged;
+    private string? _sourceCopy;
     private long _savedVersion;
 
-    public CertificateRegister Register { get; } = new();
+    public CertificateRegister Register { get; } = new() { IsOfStandby = layout.IsStandby };
 
     /// <summary>The cluster's claims, which become owners of the Secret.</summary>
     public IReadOnlyList<V1PersistentVolumeClaim> Claims { get; init; } = [];
@@ -30,14 +32,31 @@ internal sealed class RegisterSecret(IKubernetesClient client, ClusterLayout lay
 
     public string Name => layout.Name + Names.IssuedCertificatesSuffix;
 
-    /// <summary>How many entries fit into the members' list.</summary>
-    private int Room => RevocationList.EntriesMax - ((_salvaged?.Pem.Length ?? 0) / RevocationList.EntryLength);
-
     /// <summary>Reads the register, without the certificates that have expired.</summary>
     /// <param name="inForce">The revocation lists that the members have. They are kept if the register is lost.</param>
     public async Task LoadAsync(IEnumerable<string> inForce, DateTimeOffset now, CancellationToken cancellationToken)
     {
-        _found = await client.GetAsync<V1Secret>(Name, layout.Namespace, cancellationToken);
+        await LoadOwnAsync(inForce, now, cancellationToken);
+        if (layout.IsStandby || layout.Spec.Standby is not null)
+            await AddSourceAsync(now, cancellationToken);
+    }
+
+    /// <summary>Returns the file for the members. If not all revocations fit, it has the latest.</summary>
+    public string ListAt(DateTimeOffset now) => MembersList.Of(Register, _salvaged?.Pem, layout.Uid, now).Pem;
+
+    public bool IsOverfull(DateTimeOffset now) => !MembersList.Of(Register, _salvaged?.Pem, layout.Uid, now).IsComplete;
+
+    /// <summary>Stores the changes of the register. Concurrent callers share their writes.</summary>
+    /// <exception cref="BlockedException">A Secret with the register's name belongs to something else.</exception>
+    public Task SaveAsync(CancellationToken cancellationToken)
+    {
+        lock (_lock)
+            return _writing = WriteAfterAsync(_writing, cancellationToken);
+    }
+
+    private async Task LoadOwnAsync(IEnumerable<string> inForce, DateTimeOffset now, CancellationToken token)
+    {
+        _found = await client.GetAsync<V1Secret>(Name, layout.Namespace, token);
         if (StoredRegister.Read(_found) is not { } stored)
         {
             string? list = inForce.Where(each => each != RevocationList.Empty).MaxBy(each => each.Length);
@@ -51,37 +70,31 @@ internal sealed class RegisterSecret(IKubernetesClient client, ClusterLayout lay
         bool isRestored = _found!.OwnerReferences() is not { Count: > 0 };
         foreach (CertificateRecord record in stored.Certificates.Where(each => each.ExpiresAt > now))
             Register.Add(isRestored ? Unclaimed(record) : record);
+        Array.ForEach(stored.Users ?? [], Register.Add);
+        _sourceCopy = stored.SourceCopy;
         _salvaged = stored.Salvaged?.Until > now ? stored.Salvaged : null;
         _savedVersion = -1;
     }
 
-    /// <summary>Adds the records of the source's register, if the plugin has copied it to this standby. The two sites
-    /// share a CA, so each certificate works at both.</summary>
-    public async Task AddSourceAsync(DateTimeOffset now, CancellationToken cancellationToken)
+    /// <summary>Adds the source's register, if the plugin has copied it to this standby. The two sites share a CA, so
+    /// each certificate works at both. A copy is added only once, because it must not undo a later revocation.
+    /// </summary>
+    private async Task AddSourceAsync(DateTimeOffset now, CancellationToken cancellationToken)
     {
         V1Secret? copy = await client.GetAsync<V1Secret>(
             layout.Name + Names.SourceCertificatesSuffix, layout.Namespace, cancellationToken);
-        if (StoredRegister.Read(copy) is not { } stored)
+        string? fingerprint = copy?.Fingerprint(salt: "");
+        if (fingerprint == _sourceCopy || StoredRegister.Read(copy) is not { } stored)
             return;
+
+        (_sourceCopy, _savedVersion) = (fingerprint, -1);
+        HashSet<string> copied = [.. stored.Certificates.Select(record => record.Serial)];
+        Register.Forget(record => record.IsProvisional && copied.Contains(record.Serial));
         foreach (CertificateRecord record in stored.Certificates.Where(each => each.ExpiresAt > now))
-            Register.Add(Unclaimed(record) with { IsFromSource = true, Supersedes = false });
+            Register.Add(Unclaimed(record) with { IsFromSource = true, Supersedes = false, IsProvisional = false });
+        Array.ForEach(stored.Users ?? [], Register.Add);
         if (stored.Salvaged?.Until > now)
             _salvaged ??= stored.Salvaged;
-    }
-
-    /// <summary>Returns the file for the members. If not all revoked certificates fit, it has the latest.</summary>
-    public string ListAt(DateTimeOffset now) => _salvaged?.Pem + RevocationList.Of(
-        Register.Records.Where(record => record.RevokedAt <= now)
-            .OrderByDescending(record => record.RevokedAt).Take(Room));
-
-    public bool IsOverfull(DateTimeOffset now) => Register.Where(record => record.RevokedAt <= now).Length > Room;
-
-    /// <summary>Stores the changes of the register. Concurrent callers share their writes.</summary>
-    /// <exception cref="BlockedException">A Secret with the register's name belongs to something else.</exception>
-    public Task SaveAsync(CancellationToken cancellationToken)
-    {
-        lock (_lock)
-            return _writing = WriteAfterAsync(_writing, cancellationToken);
     }
 
     private static CertificateRecord Unclaimed(CertificateRecord record) =>
@@ -111,7 +124,11 @@ internal sealed class RegisterSecret(IKubernetesClient client, ClusterLayout lay
     private V1Secret Build()
     {
         V1Secret secret = _found is null ? TlsSecrets.Build(layout, Name, []) : KubernetesJson.Clone(_found);
-        var stored = new StoredRegister(Register.Records, _salvaged);
+        var stored = new StoredRegister(Register.Records, _salvaged)
+        {
+            Users = Register.RevokedUsers,
+            SourceCopy = _sourceCopy,
+        };
         secret.Data = new Dictionary<string, byte[]> { [StoredRegister.Key] = stored.ToBytes() };
         secret.SetAnnotation(Names.ClusterUid, layout.Uid);
         secret.Metadata.OwnerReferences = DataOwners.Of(layout, Claims);

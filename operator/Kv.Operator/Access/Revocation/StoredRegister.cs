@@ -1,18 +1,25 @@
+using System.Buffers.Text;
 using System.IO.Compression;
 using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using k8s.Models;
+using Kv.Operator.Api;
 
 namespace Kv.Operator.Access.Revocation;
 
 /// <summary>The contents of the Secret that stores a <see cref="CertificateRegister"/>, as compressed JSON.</summary>
 internal sealed record StoredRegister(CertificateRecord[] Certificates, SalvagedList? Salvaged = null)
 {
-    public const string Key = "register.json.gz";
+    public const string Key = Names.CertificateRegisterKey;
 
     /// <summary>More than the JSON of a full register.</summary>
-    private const int JsonBytesMax = 8 << 20;
+    private const int JsonBytesMax = 12 << 20;
+
+    public RevokedUser[]? Users { get; init; }
+
+    /// <summary>The fingerprint of the last copy of the source's register that was added to this one.</summary>
+    public string? SourceCopy { get; init; }
 
     /// <returns>Null if the Secret is missing or damaged.</returns>
     public static StoredRegister? Read(V1Secret? secret)
@@ -23,6 +30,8 @@ internal sealed record StoredRegister(CertificateRecord[] Certificates, Salvaged
         {
             var stored = JsonSerializer.Deserialize(Unpack(compressed), RegisterJson.Default.StoredRegister);
             if (stored is null || Array.Exists(stored.Certificates, record => record is null))
+                return null;
+            if (Array.Exists(stored.Users ?? [], user => user is null || !Base64.IsValid(user.Issuer)))
                 return null;
 
             // The result is not needed. The call shows that the members will get a valid list.

@@ -333,7 +333,7 @@ public sealed class AuthReconciler(
         }
 
         AuthorityState authority = AuthoritySecretFormat.Read(secret);
-        return new UserIssuer(authority, authority.Bundle());
+        return new UserIssuer(authority, authority.Bundle()) { ClusterUid = layout.Uid };
     }
 
     /// <summary>Returns the etcd user names that no KvUser may take, because the operator, its Jobs or the cluster's

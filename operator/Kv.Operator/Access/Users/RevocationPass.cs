@@ -61,14 +61,13 @@ internal sealed class RevocationPass(IKubernetesClient client, ClusterLayout lay
         V1Pod[] pods = [.. (await objects.PodsOfAsync(layout.Namespace, layout.Name, token)).Where(RunsMember)];
         Secret = new(client, layout) { Claims = await objects.VolumesOfAsync(layout.Namespace, layout.Name, token) };
         await Secret.LoadAsync(pods.Select(ListOf).OfType<string>(), now, token);
-        if (layout.IsStandby || layout.Spec.Standby is not null)
-            await Secret.AddSourceAsync(now, token);
 
         Gap = DescribeGap(pods);
         try
         {
             IEnumerable<string> deleted = await RevokeDeletedAsync(users, isServing, token);
             IEnumerable<string> unlisted = await RevokeUnlistedAsync(token);
+            Secret.Register.UpdateRevokedUsers(now);
             await Secret.SaveAsync(token);
             Announce(events, [.. deleted, .. unlisted]);
             await PublishAsync(pods, token);

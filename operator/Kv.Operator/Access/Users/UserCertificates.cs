@@ -33,8 +33,8 @@ internal sealed class UserCertificates(RegisterSecret secret, V1KvUser user, Dat
     {
         CertificateRecord? old = IsOwn(held) ? RecordOf(held) : null;
         bool isReusable = old is not null && !isTooOld && !isRequested && !Register.IsRevoked(old);
-        IssuedCertificate kept =
-            issuer.Keep(isReusable ? held : null, name, DurationText.Parse(user.Spec.RenewAfter), now);
+        IssuedCertificate kept = issuer.Keep(
+            isReusable ? held : null, EtcdUser.NameOf(user), name, DurationText.Parse(user.Spec.RenewAfter), now);
 
         // A certificate from an earlier release has no record yet. And if the operator has stopped right after it wrote
         // the Secret, the certificate's predecessors are not revoked yet.

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Kv.Client.Tls;
 using Kv.Operator.Access.Certificates;
@@ -13,6 +12,9 @@ internal sealed record UserIssuer(AuthorityState? Authority, string? Bundle)
 {
     private const int RenewalsPerLife = 100;
 
+    /// <summary>The UID of the KvCluster, which the serial numbers name as their site.</summary>
+    public string ClusterUid { get; init; } = "";
+
     /// <summary>Returns a value that changes when the trusted CAs or the signing CA change. The value can be compared
     /// only within this process, because .NET's string hashes differ between processes.</summary>
     public string Fingerprint() => $"{Bundle?.GetHashCode()} {Authority?.Current.Certificate.GetHashCode()}";
@@ -20,11 +22,13 @@ internal sealed record UserIssuer(AuthorityState? Authority, string? Bundle)
     /// <summary>Returns the user's present certificate if it has the right name and needs no renewal, and otherwise
     /// issues a new certificate.</summary>
     /// <param name="held">The present certificate; null to force a new one.</param>
+    /// <param name="user">The name of the etcd user.</param>
     /// <param name="name">The common name; null if the user logs in with a password and needs the certificate only for
     /// the TLS handshake. etcd's JSON gateway refuses a client whose certificate has a common name.</param>
     /// <param name="renewAfter">The age at which the user's spec wants a new certificate; null for the usual
     /// age.</param>
-    public IssuedCertificate Keep(IssuedCertificate? held, string? name, TimeSpan? renewAfter, DateTimeOffset now)
+    public IssuedCertificate Keep(
+        IssuedCertificate? held, string user, string? name, TimeSpan? renewAfter, DateTimeOffset now)
     {
         if (Authority is null)
         {
@@ -41,7 +45,8 @@ internal sealed record UserIssuer(AuthorityState? Authority, string? Bundle)
                 return held;
         }
 
-        return Authority.Signer.Issue(name, [], now, LifeOf(renewAfter), RandomNumberGenerator.GetBytes(16));
+        IssuedCertificate signer = Authority.Signer;
+        return signer.Issue(name, [], now, LifeOf(renewAfter), signer.NewSerial(user, ClusterUid));
     }
 
     // Every certificate is recorded until it expires, so one user with frequent renewals must not fill the register.
