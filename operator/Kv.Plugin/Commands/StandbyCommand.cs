@@ -10,9 +10,11 @@ using Kv.Plugin.Sites;
 namespace Kv.Plugin.Commands;
 
 /// <summary>Gives a running cluster a standby, which is a new cluster, the cluster's old source, or an existing
-/// standby that has lost track of it. Apart from the standby's own KvCluster, the command changes no existing object.
-/// Each step is skipped once it is done, so the command can be interrupted and run again.</summary>
-internal sealed class StandbyCommand(ClusterChange source, ClusterChange standby, StandbyPlan plan)
+/// standby that has lost track of it. It changes no existing object, apart from the standby's own KvCluster and
+/// its <see cref="SiteIdentity"/>. Each step is skipped once it is done, so the command can be interrupted and run
+/// again.</summary>
+internal sealed class StandbyCommand(
+    ClusterChange source, ClusterChange standby, StandbyPlan plan, StandbyChoices choices)
 {
     /// <summary>How long to wait for an old source to stop its members and set its volumes aside. The wait needs a
     /// limit because an operator of an earlier release never does that.</summary>
@@ -31,14 +33,17 @@ internal sealed class StandbyCommand(ClusterChange source, ClusterChange standby
     private static readonly Option<bool> SecretsOnly =
         Invocation.Flag("--secrets-only", "copy only the Secrets, because the rest comes from Git");
 
+    private static readonly Option<bool> ReplaceIdentity =
+        Invocation.Flag(SiteIdentity.Flag, "give the source's CA and passwords to a standby that has had data");
+
     private static readonly Option<string?>[] Choices = [.. BucketOptions.All, Credentials, StorageClass];
 
     public static Subcommand It { get; } = Subcommand.Of(
         "standby",
         "Creates a standby of a running cluster, or makes its old source or an existing standby follow it",
         [
-            Invocation.Cluster, .. OtherSite.Options, .. Choices, OtherSite.Print, SecretsOnly, Invocation.Yes,
-            Invocation.Minutes,
+            Invocation.Cluster, .. OtherSite.Options, .. Choices, OtherSite.Print, SecretsOnly, ReplaceIdentity,
+            Invocation.Yes, Invocation.Minutes,
         ],
         RunAsync);
 
@@ -56,10 +61,13 @@ internal sealed class StandbyCommand(ClusterChange source, ClusterChange standby
         ClusterChange standby = OtherSite.Of(run);
         Kubectl to = standby.Kubectl with { Namespace = await standby.Kubectl.ResolveNamespaceAsync() };
         var sites = new SiteReader(run.Kubectl, to) { IsLenient = run.Of(OtherSite.Print) };
-        var choices = new StandbyChoices(BucketOptions.Read(run), run.Of(StorageClass), run.Of(Credentials));
+        var choices = new StandbyChoices(BucketOptions.Read(run), run.Of(StorageClass), run.Of(Credentials))
+        {
+            ReplacesIdentity = run.Of(ReplaceIdentity),
+        };
         StandbyPlan plan = await StandbyPlan.MakeAsync(from, sites, standby.Name, choices);
 
-        var command = new StandbyCommand(run.Change, standby with { Kubectl = to }, plan);
+        var command = new StandbyCommand(run.Change, standby with { Kubectl = to }, plan, choices);
         if (run.Of(OtherSite.Print))
             new StandbyManifests(new YamlOutput(run.Screen), plan).Print(CommandOf(run, plan));
         else if (run.Of(SecretsOnly))
@@ -72,14 +80,17 @@ internal sealed class StandbyCommand(ClusterChange source, ClusterChange standby
     private static string CommandOf(Invocation run, StandbyPlan plan) => string.Join(
         ' ',
         Choices.Where(each => run.Of(each) is not null).Select(each => Kubectl.Quote($"{each.Name}={run.Of(each)}"))
-            .Prepend(SiteHints.Command("standby", plan.Source, plan.Target)));
+            .Prepend(SiteHints.Command("standby", plan.Source, plan.Target))
+            .Concat(run.Of(ReplaceIdentity) ? [SiteIdentity.Flag] : []));
 
     private async Task CopySecretsAsync()
     {
         ObjectCopy[] secrets = [.. plan.Copies.Where(each => each.IsSecret)];
         Screen.Line($"The Secrets for {plan.Target.Arguments}, from {plan.Source.Arguments}:", Tone.Strong);
         Show(secrets);
-        if (secrets.Any(each => each.State == CopyState.ToCreate))
+        if (SiteIdentity.FindWarning(plan) is { } warning && plan.Kind != TargetKind.NewSite)
+            Screen.Item($"Warning: {warning}", Tone.Warning);
+        if (secrets.Any(each => each.IsChange))
             await standby.ConfirmAsync();
         await CreateAsync(secrets);
         RequireFound(secrets);
@@ -112,6 +123,8 @@ internal sealed class StandbyCommand(ClusterChange source, ClusterChange standby
         await CreateAsync(plan.Copies);
         if (plan.Kind == TargetKind.NewSite)
             await standby.Kubectl.CreateAsync(plan.Manifest);
+        if (plan.Kind == TargetKind.Unformed)
+            await standby.PatchAsync(plan.Patch);
         if (plan.Kind == TargetKind.OldSource)
             await SetAsideAsync();
         await EndHibernationAsync();
@@ -139,7 +152,7 @@ internal sealed class StandbyCommand(ClusterChange source, ClusterChange standby
             ["OBJECT", "ACTION", "PURPOSE"],
             copies.Select(each => (
                 new[] { each.Title, ActionFor(each.State), each.Purpose },
-                each.State is CopyState.Differs or CopyState.Missing ? Tone.Warning : Tone.Plain)));
+                each.State is CopyState.ToCreate or CopyState.Exists ? Tone.Plain : Tone.Warning)));
     }
 
     private static string ActionFor(CopyState state) => state switch
@@ -147,6 +160,7 @@ internal sealed class StandbyCommand(ClusterChange source, ClusterChange standby
         CopyState.ToCreate => "copy",
         CopyState.Exists => "keep",
         CopyState.Differs => "keep, though it differs",
+        CopyState.ToReplace => "replace",
         _ => "missing at both sites",
     };
 
@@ -162,8 +176,10 @@ internal sealed class StandbyCommand(ClusterChange source, ClusterChange standby
         }
     }
 
-    private async Task CreateAsync(IEnumerable<ObjectCopy> copies)
+    private async Task CreateAsync(IReadOnlyList<ObjectCopy> copies)
     {
+        if (copies.Any(each => each.State == CopyState.ToReplace))
+            await SiteIdentity.RequireReplaceableAsync(standby, choices.ReplacesIdentity);
         foreach (ObjectCopy copy in copies)
             await copy.WriteAsync(standby.Kubectl);
     }

@@ -27,6 +27,7 @@ internal static class SpecField
     public static readonly string AuthEnabled = PathOf(nameof(KvClusterSpec.Auth.Enabled));
     public static readonly string AuthSecretName = PathOf(nameof(KvClusterSpec.Auth.SecretName));
     public static readonly string Bootstrap = PathOf(nameof(KvClusterSpec.Bootstrap));
+    public static readonly string BootstrapFromEtcd = PathOf(nameof(KvClusterSpec.Bootstrap.FromEtcd));
     public static readonly string BootstrapFromSnapshot = PathOf(nameof(KvClusterSpec.Bootstrap.FromSnapshot));
     public static readonly string BootstrapFromSnapshotIdentitySecret =
         PathOf(nameof(KvClusterSpec.Bootstrap.FromSnapshot.IdentitySecret));

@@ -14,6 +14,7 @@ internal static class StatusField
     public static readonly string ArchiveReplacedBy = PathOf(nameof(KvClusterStatus.Archive.ReplacedBy));
     public static readonly string ArchiveTakenOverFrom = PathOf(nameof(KvClusterStatus.Archive.TakenOverFrom));
     public static readonly string ArchiveTimeline = PathOf(nameof(KvClusterStatus.Archive.Timeline));
+    public static readonly string ArchiveUntilRevision = PathOf(nameof(KvClusterStatus.Archive.UntilRevision));
     public static readonly string AuthEnabled = PathOf(nameof(KvClusterStatus.Auth.Enabled));
     public static readonly string AuthManaged = PathOf(nameof(KvClusterStatus.Auth.Managed));
     public static readonly string AuthMessage = PathOf(nameof(KvClusterStatus.Auth.Message));

@@ -14,6 +14,9 @@ internal enum CopyState
     /// <summary>The standby's site has the object with other contents, which are kept.</summary>
     Differs,
 
+    /// <summary>The standby's site has the object with other contents, which give way to the source's.</summary>
+    ToReplace,
+
     /// <summary>Neither site has the object.</summary>
     Missing,
 }
@@ -32,14 +35,23 @@ internal sealed record ObjectCopy(string Kind, string Name, CopyState State, str
     /// <summary>Whether the copy takes the place of an earlier copy.</summary>
     public bool Replaces { get; init; }
 
+    /// <summary>Whether the object is part of the <see cref="SiteIdentity"/>.</summary>
+    public bool IsIdentity { get; init; }
+
+    public bool IsChange => State is CopyState.ToCreate or CopyState.ToReplace;
+
     public bool IsSecret => Kind == SpecReferences.Secret;
 
     public string Title => $"{Kind} {Name}";
 
+    /// <summary>Returns the entry for a site that gives up its identity.</summary>
+    public ObjectCopy WithSourcesIdentity() =>
+        IsIdentity && State == CopyState.Differs ? this with { State = CopyState.ToReplace, Replaces = true } : this;
+
     /// <summary>Creates the copy at the standby's site, if that is needed.</summary>
     public async Task WriteAsync(Kubectl standby)
     {
-        if (State != CopyState.ToCreate && !Replaces)
+        if (!IsChange && !Replaces)
             return;
         Kubectl site = standby with { Namespace = Manifest.Text("metadata.namespace") };
         await (Replaces ? site.ReplaceAsync(Manifest!) : site.CreateAsync(Manifest!));

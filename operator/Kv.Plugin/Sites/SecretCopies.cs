@@ -153,15 +153,17 @@ internal sealed class SecretCopies(SiteReader sites, ClusterView source, string 
             };
         }
 
-        _copies.Add(copy);
+        _copies.Add(copy with { IsIdentity = true });
     }
 
     // The standby's data has the user root with the password that the source's operator has generated. That password is
     // only in a Secret at the source's site, so it would be lost together with that site.
     private async Task AddRootLoginAsync()
     {
-        if (await sites.ReadOriginalAsync(Secret, $"{source.Name}-root-login") is { } original)
-            _copies.Add(await sites.CompareAsync(Secret, original, $"{name}-root-login", "the password of root"));
+        if (await sites.ReadOriginalAsync(Secret, $"{source.Name}-root-login") is not { } original)
+            return;
+        ObjectCopy copy = await sites.CompareAsync(Secret, original, $"{name}-root-login", "the password of root");
+        _copies.Add(copy with { IsIdentity = true });
     }
 
     private IEnumerable<string> UsersWithOwnCertificates()

@@ -40,7 +40,11 @@ internal sealed record SiteReader(Kubectl From, Kubectl To)
         foreach (string field in Contents.Where(each => original[each] is not null))
             manifest[field] = original[field]!.DeepClone();
         if (onlyKey is not null)
-            manifest["data"] = new JsonObject { [onlyKey] = original["data"]?[onlyKey]?.DeepClone() };
+        {
+            // A copy that replaces the present object keeps that object's other keys.
+            manifest["data"] = present?["data"]?.DeepClone() ?? new JsonObject();
+            manifest["data"]![onlyKey] = original["data"]?[onlyKey]?.DeepClone();
+        }
 
         bool isSame = onlyKey is null
             ? Contents.All(field => JsonNode.DeepEquals(original[field], present?[field]))

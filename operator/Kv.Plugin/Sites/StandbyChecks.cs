@@ -11,6 +11,9 @@ internal enum TargetKind
     /// <summary>The second site has no KvCluster of that name.</summary>
     NewSite,
 
+    /// <summary>The second site has a cluster that has never started a member, as after a reinstall.</summary>
+    Unformed,
+
     /// <summary>The second site already has a standby, which may need a <see cref="Redirection"/>.</summary>
     Standby,
 
@@ -56,10 +59,15 @@ internal static class StandbyChecks
 
         if (target.Status.At(StatusField.Recovery) is not null)
             throw new PluginException($"{target.Arguments} is being promoted or restored. Wait until that has ended");
+        if (target.Id == "" && target.Spec.At(SpecField.Standby) is null)
+        {
+            return SiteIdentity.HasNeverHadData(target) ? TargetKind.Unformed : throw new PluginException(
+                $"{target.Arguments} is not a standby, and may be starting. Run kubectl kv status " +
+                $"{target.Arguments}, or use another --to-cluster");
+        }
+
         if (target.Id == "")
         {
-            if (target.Spec.At(SpecField.Standby) is null)
-                throw new PluginException($"{target.Arguments} exists, and is not a standby. Use another --to-cluster");
             Redirection.RefuseEmptySource(source, target);
             return TargetKind.Standby;
         }

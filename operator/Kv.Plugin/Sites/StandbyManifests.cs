@@ -63,6 +63,7 @@ internal sealed class StandbyManifests(YamlOutput output, StandbyPlan plan)
         CopyState.ToCreate => "to be copied",
         CopyState.Exists => "exists",
         CopyState.Differs => "exists, but differs from the source's",
+        CopyState.ToReplace => "to be replaced with the source's",
         _ => "not found at either site, or you may not read it",
     };
 }

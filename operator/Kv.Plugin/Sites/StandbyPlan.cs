@@ -9,7 +9,11 @@ namespace Kv.Plugin.Sites;
 /// <summary>The settings that the user has chosen for a standby.</summary>
 /// <param name="Credentials">The Secret with which the standby reads the source's archive. If it is null, the source's
 /// Secret is copied.</param>
-internal sealed record StandbyChoices(SiteBucket Bucket, string? StorageClass, string? Credentials);
+internal sealed record StandbyChoices(SiteBucket Bucket, string? StorageClass, string? Credentials)
+{
+    /// <summary>Whether even a cluster that has had data gives up its <see cref="SiteIdentity"/>.</summary>
+    public bool ReplacesIdentity { get; init; }
+}
 
 /// <summary>Everything that must be created or changed to give a source a standby. Making the plan changes
 /// nothing.</summary>
@@ -27,11 +31,11 @@ internal sealed record StandbyPlan(ClusterView Source, ClusterView Target, Targe
     public Redirection? Redirection { get; private init; }
 
     /// <summary>Whether the plan changes the spec of an existing KvCluster.</summary>
-    public bool NeedsPatch => Kind == TargetKind.OldSource || Redirection is not null;
+    public bool NeedsPatch => Kind is TargetKind.OldSource or TargetKind.Unformed || Redirection is not null;
 
     public bool ChangesAnything =>
         Kind == TargetKind.NewSite || NeedsPatch || Target.Spec.IsTrue(SpecField.Hibernated) ||
-        Copies.Any(each => each.State == CopyState.ToCreate);
+        Copies.Any(each => each.IsChange);
 
     public JsonObject Manifest
     {
@@ -55,6 +59,11 @@ internal sealed record StandbyPlan(ClusterView Source, ClusterView Target, Targe
                 $"follows the archive in {Destinations.Describe(Source.ArchiveDestination)}.",
             "Kept: The source does not change.",
         ],
+        TargetKind.Unformed =>
+        [
+            $"Result: {Target.Arguments} has never had data, and will become a standby of {Source.Arguments}.",
+            "Kept: Its settings stay. The source does not change.",
+        ],
         TargetKind.OldSource =>
         [
             $"Result: {Target.Arguments} will stop being the cluster {Target.Id}, and become a standby of " +
@@ -74,10 +83,13 @@ internal sealed record StandbyPlan(ClusterView Source, ClusterView Target, Targe
         var target = new ClusterView(found ?? ManifestOf(name, sites.To.Namespace!), sites.To);
         JsonNode[] restores = target.IsSealed ? (await sites.From.GetAsync(ClusterView.Restores)).Items("items") : [];
         TargetKind kind = found is null ? TargetKind.NewSite : StandbyChecks.Classify(source, target, restores);
+        if (kind == TargetKind.Unformed)
+            await SiteIdentity.RequireNoVolumesAsync(sites.To, target);
         Redirection? redirection = kind == TargetKind.Standby ? Redirection.Find(source, target) : null;
         JsonObject spec = kind switch
         {
             TargetKind.NewSite => StandbySpecs.OfNewSite(source, target, choices.Bucket, choices.StorageClass),
+            TargetKind.Unformed => StandbySpecs.OfUnformed(source, target),
             TargetKind.OldSource => StandbySpecs.OfOldSource(source, target),
             _ when redirection is not null => StandbySpecs.OfRedirected(source, target, redirection),
             _ => target.Spec!.DeepClone().AsObject(),
@@ -87,9 +99,12 @@ internal sealed record StandbyPlan(ClusterView Source, ClusterView Target, Targe
         IReadOnlyList<ObjectCopy> secrets = await new SecretCopies(sites, source, name, spec)
             .ListAsync(mayRename: getsNewFolder, choices.Credentials);
         UserCopies users = await UserCopies.ListAsync(sites, source.Name, name);
+        IEnumerable<ObjectCopy> copies = secrets.Concat(users.Copies);
+        bool givesUpIdentity = kind != TargetKind.NewSite &&
+            (choices.ReplacesIdentity || SiteIdentity.HasNeverHadData(target));
         var plan = new StandbyPlan(source, target, kind, spec)
         {
-            Copies = [.. secrets, .. users.Copies],
+            Copies = [.. givesUpIdentity ? copies.Select(each => each.WithSourcesIdentity()) : copies],
             Redirection = redirection,
         };
         return plan with { Warnings = [.. StandbyWarnings.Of(plan, choices, users.Surplus)] };

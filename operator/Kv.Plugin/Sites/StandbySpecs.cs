@@ -54,19 +54,25 @@ internal static class StandbySpecs
         return spec;
     }
 
+    /// <summary>Builds the spec that makes a cluster without members a standby, which keeps its own settings.</summary>
+    public static JsonObject OfUnformed(ClusterView source, ClusterView target)
+    {
+        JsonObject spec = target.Spec!.DeepClone().AsObject();
+        spec.RemoveAt(SpecField.Bootstrap);
+        spec.RemoveAt(SpecField.StorageResumeFrom);
+        spec[SpecField.Standby] = FollowingFromExistingSite(source, target);
+        return spec;
+    }
+
     /// <summary>Builds the spec that makes an old source a standby. The old source keeps its own settings. Unless it is
     /// known to be replaced, it also gets spec.hibernated, which the operator needs until the volumes are set
     /// aside.</summary>
     public static JsonObject OfOldSource(ClusterView source, ClusterView target)
     {
-        JsonObject spec = target.Spec!.DeepClone().AsObject();
-        spec.RemoveAt(SpecField.Bootstrap);
-        spec.RemoveAt(SpecField.StorageResumeFrom);
+        JsonObject spec = OfUnformed(source, target);
         if (!target.IsReplaced)
             spec[SpecField.Hibernated] = true;
-        JsonObject standby = FollowingFromExistingSite(source, target);
-        standby[StandbyField.SetAside] = target.Id;
-        spec[SpecField.Standby] = standby;
+        spec.SetAt(SpecField.StandbySetAside, target.Id);
         return spec;
     }
 

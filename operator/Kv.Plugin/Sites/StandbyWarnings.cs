@@ -59,7 +59,10 @@ internal static class StandbyWarnings
 
     private static IEnumerable<string> OfExisting(StandbyPlan plan, StandbyChoices choices)
     {
-        if (plan.Kind == TargetKind.OldSource && (choices.Bucket.IsGiven || choices.StorageClass is not null))
+        if (SiteIdentity.FindWarning(plan) is { } identity)
+            yield return identity;
+        bool wasNoStandby = plan.Kind is TargetKind.OldSource or TargetKind.Unformed;
+        if (wasNoStandby && (choices.Bucket.IsGiven || choices.StorageClass is not null))
             yield return "The flags for the bucket and the storage class apply only to a new site, and are ignored.";
         if (plan.Kind == TargetKind.Standby && choices.Bucket.IsGiven && !HasBucketOf(plan, choices.Bucket))
             yield return "The standby has other settings for its bucket than the flags. To use those, edit its spec.";
@@ -70,7 +73,7 @@ internal static class StandbyWarnings
                 $"values. If they have the annotation {Names.Seal}, remove it.";
         }
 
-        if (plan.Redirection is not null && hasHelm)
+        if ((plan.Redirection is not null || plan.Kind == TargetKind.Unformed) && hasHelm)
             yield return "Helm manages this standby. Afterwards, copy its new spec.standby into its values.";
         if (plan.Redirection is { KeepsFolder: false } && !ContinuesDataOfStandby(plan))
         {

@@ -109,6 +109,6 @@ internal sealed record UserCopies(IReadOnlyList<ObjectCopy> Copies, IReadOnlyLis
         JsonNode metadata = copy.Manifest!["metadata"]!;
         metadata["annotations"] = annotations;
         metadata["labels"] = new JsonObject { [Names.ManagedBy] = Names.FieldManager };
-        return copy;
+        return copy with { IsIdentity = true };
     }
 }

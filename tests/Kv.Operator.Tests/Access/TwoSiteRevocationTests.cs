@@ -176,6 +176,26 @@ public sealed class TwoSiteRevocationTests : IDisposable
         Assert.Equal(RevocationList.Empty, await ListAfterPromotionAsync());
     }
 
+    [Fact]
+    public async Task A_standby_that_gets_another_CA_issues_all_its_certificates_again()
+    {
+        await StartAsync();
+        var other = IssuedCertificate.MakeAuthority("other", _source.World.Clock.GetUtcNow(), TimeSpan.FromDays(999));
+        var ofSource = new ClusterLayout(_source.World.Cluster!, new());
+        V1Secret copy = AuthoritySecretFormat.Write(ofSource, new AuthorityState(other), requestedRotation: "");
+        copy.Metadata.OwnerReferences = null;
+
+        _standby.Api.Add(copy);
+        await RunAsync(minutes: 1);
+
+        foreach (string name in (string[])["demo-client-tls", "demo-user-tls", "shop"])
+        {
+            V1Secret? secret = _standby.SecretOf(name);
+            Assert.True(new IssuedCertificate(secret.Text("tls.crt"), "").IsBy(other, []), name);
+            Assert.Equal(other.Certificate, secret.Text("ca.crt").Trim());
+        }
+    }
+
     private async Task StartAsync(UserLoginKind login = UserLoginKind.Certificate)
     {
         _source.ChangeUser(user => user.Spec.Login = login);

@@ -23,6 +23,10 @@ public sealed class StandbyCommandTests(ApiServerFixture api) : IClassFixture<Ap
           { "type": "Promotable", "status": "True", "reason": "Prepared", TIME }]
         """;
 
+    private const string Stopped = """
+        "clusterId": "b2", "phase": "Hibernated", "hibernation": { "step": "Asleep" }
+        """;
+
     private readonly TempDirectory _folder = new();
     private string _east = "";
     private string _west = "";
@@ -111,6 +115,63 @@ public sealed class StandbyCommandTests(ApiServerFixture api) : IClassFixture<Ap
         Assert.Equal("west", standby.Text("spec.archive.destination.s3.bucket"));
         Assert.Equal("east", standby.Text("spec.standby.destination.s3.bucket"));
         Assert.Contains(standby.Items("metadata.managedFields"), each => each.Text("manager") == "kv-admin");
+    }
+
+    [Theory]
+    [InlineData(""" "phase": "Blocked" """)]
+    [InlineData($$"""{{Stopped}}, "archive": { "replaced": true, "untilRevision": 1 }""")]
+    public async Task A_site_that_has_never_had_data_takes_over_the_identity_of_the_source(string status)
+    {
+        await ReinstallAsync(status);
+
+        await RunUntilFollowingAsync(Command, cluster => cluster.At("spec.standby") is not null);
+
+        await AssertIdentityAsync("cGxhbnRlZA==");
+        Assert.Equal("d2VzdA==", (await GetAsync("secret/shop")).Text("data.hosts"));
+        Assert.Equal("west", (await GetAsync("kvc/demo")).Text("spec.archive.destination.s3.bucket"));
+    }
+
+    [Fact]
+    public async Task A_site_that_has_had_data_keeps_its_identity_until_the_user_asks()
+    {
+        await ReinstallAsync($$"""{{Stopped}}, "archive": { "replaced": true, "untilRevision": 2 }""");
+
+        string output = await Plugin.RunAsync([.. Command, "--secrets-only"]);
+        Assert.Matches(@"(?s)demo-ca,\s+demo-root-login,\s+shop\..*--replace-identity", output);
+        await AssertIdentityAsync("bmV3");
+
+        await Plugin.RunAsync([.. Command, "--secrets-only", "--replace-identity"]);
+        await AssertIdentityAsync("cGxhbnRlZA==");
+    }
+
+    [Fact]
+    public async Task A_cluster_that_has_not_formed_but_has_a_volume_is_left_alone()
+    {
+        await ReinstallAsync(""" "phase": "Blocked" """);
+        await CreateAsync(_west, """
+            apiVersion: v1
+            kind: PersistentVolumeClaim
+            metadata: { name: data-demo-0, labels: { kvoperator.io/cluster: demo } }
+            spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Gi } } }
+            """);
+
+        Assert.Contains("data-demo-0", await Plugin.ExpectAsync(1, "", Command), Ordinal);
+        await AssertIdentityAsync("bmV3");
+    }
+
+    private async Task ReinstallAsync(string status)
+    {
+        await CreateAsync(_east, SecretWith("demo-root-login", "password: planted"));
+        await CreateAsync(_west, ClusterWith("west") + SecretWith("demo-ca", "tls.key: new")
+            + SecretWith("demo-root-login", "password: new") + SecretWith("shop", "password: new, hosts: west"));
+        await SetStatusAsync(_west, status);
+    }
+
+    private async Task AssertIdentityAsync(string value)
+    {
+        Assert.Equal(value, (await GetAsync("secret/demo-ca"))["data"]!["tls.key"].Text());
+        Assert.Equal(value, (await GetAsync("secret/demo-root-login")).Text("data.password"));
+        Assert.Equal(value, (await GetAsync("secret/shop")).Text("data.password"));
     }
 
     private static string ClusterWith(string bucket) => $$"""

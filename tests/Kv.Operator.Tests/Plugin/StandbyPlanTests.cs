@@ -93,6 +93,9 @@ public sealed class StandbyPlanTests
     [InlineData("""{"standby":{}}""", """{"standby":{"sourceId":"f6"}}""", "Standby")]
     [InlineData("""{"standby":{}}""", """{"recovery":{}}""", "is being promoted")]
     [InlineData("{}", "{}", "is not a standby")]
+    [InlineData("{}", """{"phase":"Blocked"}""", "Unformed")]
+    [InlineData("{}", """{"phase":"Creating","members":[{}]}""", "is not a standby")]
+    [InlineData("""{"bootstrap":{"fromEtcd":{}}}""", """{"phase":"Blocked"}""", "is not a standby")]
     public void Only_a_cluster_that_has_stopped_gives_way(string spec, string status, string outcome)
     {
         ClusterView promoted = ClusterOf("east", Spec, """{"clusterId":"e1","standby":{"sourceId":"c3"}}""");

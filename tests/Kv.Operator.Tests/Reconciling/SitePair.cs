@@ -110,6 +110,7 @@ internal sealed class SitePair : IDisposable
             cluster.Spec.Hibernated = cluster.Status.Archive?.Replaced == true ? null : true;
         });
         await UntilAsync(() => Standby.Cluster!.Status.ClusterId is null);
+        Assert.DoesNotContain(Standby.Cluster!.Status.Problems ?? [], each => each.Reason == Reasons.Replaced);
         Standby.Members.Abandon();
         Standby.Members.SealIds.Clear();
         Standby.Change(cluster => cluster.Spec.Hibernated = null);

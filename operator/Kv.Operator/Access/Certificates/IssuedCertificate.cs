@@ -109,7 +109,10 @@ public sealed record IssuedCertificate(string Certificate, string Key)
         request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(
             authority, includeKeyIdentifier: true, includeIssuerAndSerial: false));
         DateTimeOffset end = now + life < authority.NotAfter ? now + life : authority.NotAfter;
-        using X509Certificate2 made = request.Create(authority, now - Backdating, end, serial);
+
+        // A CA that was copied from a site whose clock is ahead can be younger than the backdated time.
+        DateTimeOffset start = now - Backdating > authority.NotBefore ? now - Backdating : authority.NotBefore;
+        using X509Certificate2 made = request.Create(authority, start, end, serial);
         return new IssuedCertificate(made.ExportCertificatePem(), key.ExportPkcs8PrivateKeyPem());
     }
 

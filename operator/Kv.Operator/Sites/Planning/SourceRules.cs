@@ -25,6 +25,9 @@ public static class SourceRules
     /// sealed (refuses all writes) so that such a standby can take over. Returns null if neither is the case.</summary>
     public static ClusterAction? Report(PlanContext context)
     {
+        // In the pass in which the cluster becomes a standby, the notice and the seal are already those of its past.
+        if (context is { Desired.BecomesStandby: true, Observed.Record.ClusterId: 0 })
+            return null;
         if (context.Desired.SourceNotice is not null)
             return new ClusterAction.Blocked(BlockReason.Replaced, DescribeReplaced(context));
         return context.Desired.Seal is { } seal
