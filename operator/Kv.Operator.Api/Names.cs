@@ -24,6 +24,10 @@ public static class Names
     /// <summary>The key under which those two Secrets hold the certificates.</summary>
     public const string CertificateRegisterKey = "register.json.gz";
 
+    /// <summary>Follows a cluster's name in the name of the Secret that lists the snapshots whose files await
+    /// retention.</summary>
+    public const string SnapshotFilesSuffix = "-snapshot-files";
+
     // Labels.
     public const string AppName = "app.kubernetes.io/name";
     public const string AppNameValue = "kv-node";

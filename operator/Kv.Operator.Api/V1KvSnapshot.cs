@@ -49,7 +49,8 @@ public sealed class KvSnapshotSpec : ApiModel
     [Default]
     [Description(
         "Whether to keep or delete the stored snapshot file when this KvSnapshot is deleted. The file is always kept " +
-        "if the KvSnapshot is deleted with its namespace, CRD, owner or Helm release.")]
+        "if the KvSnapshot is deleted with its namespace, CRD, owner or Helm release. For an automatic snapshot, " +
+        "Delete takes effect only when the snapshot expires, or with the annotation kvoperator.io/delete-file=true.")]
     public SnapshotDeletion DeletionPolicy { get; set; } = SnapshotDeletion.Retain;
 
     [Pattern(Patterns.Span)]

@@ -77,7 +77,7 @@ public sealed class BackupEvidenceTests : IAsyncLifetime
         await _world.StepAsync();
         Assert.Null(await _world.TryRestoreAsync(old));
 
-        Site.Delete(old.Name());
+        Site.DeleteWithFile(old.Name());
         await _world.StepAsync();
 
         Assert.DoesNotContain(old.Status.Location!, Site.Kept.Keys);

@@ -81,7 +81,7 @@ public sealed class RestoredSnapshotTests : IDisposable
 
         await _harness.HoursAsync(3);
         Assert.Equal(url, _harness.Snapshots.Single(each => each.Name() == name).Status.Location);
-        _harness.Delete(name);
+        _harness.DeleteWithFile(name);
         await _harness.StepAsync();
 
         Assert.Contains(url, _harness.Kept.Keys);

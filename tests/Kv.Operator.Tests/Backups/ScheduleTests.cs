@@ -111,7 +111,7 @@ public sealed class ScheduleTests
         await HoursAsync(harness, 1);
         Assert.Equal(("True", "Recent"), BackupReady(harness));
 
-        harness.Delete(harness.Only.Name());
+        harness.DeleteWithFile(harness.Only.Name());
         await harness.StepAsync();
         Assert.Equal(("False", "NoneLeft"), BackupReady(harness));
 

@@ -123,7 +123,7 @@ public sealed class UntrustedSnapshotTests : IDisposable
         Assert.Equal(2, _harness.Snapshots.Count(SnapshotReport.IsGood));
         Assert.Single(_harness.Kept);
 
-        _harness.Delete(real);
+        _harness.DeleteWithFile(real);
         await _harness.StepAsync();
         Assert.Equal("NoneLeft", _harness.ConditionOf("BackupReady")!.Reason);
     }

@@ -99,7 +99,7 @@ public sealed class RestoredSnapshotScenarios : BackupToolScenario
             scheduled = await UntilScheduledAsync(first);
             await PutAsync(first);
             await TakeAsync(first, "manual", to);
-            await Site.Operator.KillAsync(); // A running operator would delete the scheduled snapshot's file.
+            await Site.Operator.KillAsync(); // A backup tool restores the objects before the operator runs.
             manual = await Site.UntilOverAsync("manual");
             await KubectlAsync("delete", "kvsnapshots", "--all");
         }

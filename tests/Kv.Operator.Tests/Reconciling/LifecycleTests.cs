@@ -23,6 +23,9 @@ public sealed class LifecycleTests : IDisposable
     /// <summary>Files whose KvSnapshot was deleted on purpose, with the policy Delete.</summary>
     private readonly HashSet<string> _unwanted = [];
 
+    /// <summary>The last state of each KvSnapshot that has ever existed, by its name.</summary>
+    private readonly Dictionary<string, V1KvSnapshot> _snapshots = [];
+
     private bool _isInstalled = true;
     private string? _clusterId;
 
@@ -149,8 +152,11 @@ public sealed class LifecycleTests : IDisposable
                 V1KvSnapshot chosen = all[random.Next(all.Length)];
                 var policy = (SnapshotDeletion)random.Next(2);
                 _world.Api.Change<V1KvSnapshot>(chosen.Name(), each => each.Spec.DeletionPolicy = policy);
-                _backups.Delete(chosen.Name());
-                if (policy == SnapshotDeletion.Delete)
+                bool asksForFile = all.Length % 2 == 0;
+                (asksForFile ? (Action<string>)_backups.DeleteWithFile : _backups.Delete)(chosen.Name());
+                bool isBackup =
+                    chosen.GetLabel(SnapshotNames.ScheduleLabel) is not null && SnapshotReport.IsGood(chosen);
+                if (policy == SnapshotDeletion.Delete && (asksForFile || !isBackup))
                     _unwanted.Add(SnapshotStorage.Of(chosen).Url);
                 break;
         }
@@ -345,8 +351,23 @@ public sealed class LifecycleTests : IDisposable
 
     private async Task OperateAsync()
     {
-        _world.CallFaultInjector.CheckInvariants = JudgeRetention;
+        foreach (V1KvSnapshot snapshot in _backups.Snapshots)
+            _snapshots[snapshot.Name()] = snapshot;
+        int earlierEvents = _backups.Events.Count;
+        _world.CallFaultInjector.CheckInvariants = call =>
+        {
+            if (call is { What: "delete V1KvSnapshot", Before: V1KvSnapshot expired })
+                JudgeRetention(expired);
+        };
         await _backups.StepAsync(1);
+
+        // A file can also expire after its KvSnapshot was deleted, which only an event shows.
+        foreach (string[] words in _backups.Events.Skip(earlierEvents).Select(each => each.Split(' ')))
+        {
+            if (words is ["SnapshotExpired", _, _, _, var name, ..])
+                JudgeRetention(_snapshots[name]);
+        }
+
         _world.CallFaultInjector.CheckInvariants = call =>
         {
             // The laws assume that the finalizer stays until the cluster is deleted.
@@ -357,15 +378,14 @@ public sealed class LifecycleTests : IDisposable
     }
 
     /// <summary>The operator may delete only the current cluster's own snapshots, and never the last one.</summary>
-    private void JudgeRetention(Call call)
+    private void JudgeRetention(V1KvSnapshot expired)
     {
-        if (call is not { What: "delete V1KvSnapshot", Before: V1KvSnapshot expired })
-            return;
         if (expired.Status.ClusterId is { } id && _world.Cluster!.Status.ClusterId is { } current)
             Assert.Equal(current, id);
         else
             Assert.Equal(_world.Cluster!.Uid(), expired.GetAnnotation(Names.ClusterUid));
-        Assert.Contains(_backups.Snapshots, other => other.Uid() != expired.Uid() && SnapshotReport.IsGood(other));
+        Assert.Contains(_snapshots.Values, other => other.Name() != expired.Name() && SnapshotReport.IsGood(other) &&
+            _backups.Kept.ContainsKey(SnapshotStorage.Of(other).Url));
         _unwanted.Add(SnapshotStorage.Of(expired).Url);
     }
 

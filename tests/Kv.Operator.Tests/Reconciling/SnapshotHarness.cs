@@ -206,6 +206,13 @@ internal sealed class SnapshotHarness : IDisposable
             Api.Remove<V1KvSnapshot>(name);
     }
 
+    /// <summary>Deletes an automatic KvSnapshot, and asks for the deletion of its file.</summary>
+    public void DeleteWithFile(string name)
+    {
+        Api.Change<V1KvSnapshot>(name, snapshot => snapshot.SetAnnotation(SnapshotNames.DeleteFile, "true"));
+        Delete(name);
+    }
+
     public void Dispose() => Api.Dispose();
 
     private async Task PassAsync(Func<Task> pass)

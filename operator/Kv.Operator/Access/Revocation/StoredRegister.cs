@@ -1,9 +1,9 @@
 using System.Buffers.Text;
-using System.IO.Compression;
 using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using k8s.Models;
+using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
 
 namespace Kv.Operator.Access.Revocation;
@@ -12,9 +12,6 @@ namespace Kv.Operator.Access.Revocation;
 internal sealed record StoredRegister(CertificateRecord[] Certificates, SalvagedList? Salvaged = null)
 {
     public const string Key = Names.CertificateRegisterKey;
-
-    /// <summary>More than the JSON of a full register.</summary>
-    private const int JsonBytesMax = 12 << 20;
 
     public RevokedUser[]? Users { get; init; }
 
@@ -28,7 +25,7 @@ internal sealed record StoredRegister(CertificateRecord[] Certificates, Salvaged
             return null;
         try
         {
-            var stored = JsonSerializer.Deserialize(Unpack(compressed), RegisterJson.Default.StoredRegister);
+            var stored = JsonSerializer.Deserialize(PackedData.Unpack(compressed), RegisterJson.Default.StoredRegister);
             if (stored is null || Array.Exists(stored.Certificates, record => record is null))
                 return null;
             if (Array.Exists(stored.Users ?? [], user => user is null || !Base64.IsValid(user.Issuer)))
@@ -45,23 +42,8 @@ internal sealed record StoredRegister(CertificateRecord[] Certificates, Salvaged
         }
     }
 
-    public byte[] ToBytes()
-    {
-        using var compressed = new MemoryStream();
-        using (var json = new GZipStream(compressed, CompressionLevel.Optimal))
-            JsonSerializer.Serialize(json, this, RegisterJson.Default.StoredRegister);
-        return compressed.ToArray();
-    }
-
-    private static byte[] Unpack(byte[] compressed)
-    {
-        using var source = new GZipStream(new MemoryStream(compressed), CompressionMode.Decompress);
-        using var json = new MemoryStream();
-        Span<byte> chunk = stackalloc byte[4096];
-        while (json.Length < JsonBytesMax && source.Read(chunk) is > 0 and int count)
-            json.Write(chunk[..count]);
-        return json.ToArray();
-    }
+    public byte[] ToBytes() =>
+        PackedData.Pack(JsonSerializer.SerializeToUtf8Bytes(this, RegisterJson.Default.StoredRegister));
 }
 
 /// <summary>The revocation list that the members had when the register was lost. It stays in force until its

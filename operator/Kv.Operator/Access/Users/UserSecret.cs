@@ -247,7 +247,7 @@ internal sealed partial class UserSecret(
             .. GeneratedLogins.Secrets(layout), layout.AuthoritySecret, layout.ClientTlsSecret, layout.PeerTlsSecret,
             layout.UserTlsSecret, .. layout.Users.Select(layout.TlsSecretOf), layout.IdentitySecret,
             layout.BridgeSecretOf(TlsPort.Client), layout.BridgeSecretOf(TlsPort.Peer), certificates.Name,
-            layout.Name + Names.SourceCertificatesSuffix,
+            layout.Name + Names.SourceCertificatesSuffix, layout.Name + Names.SnapshotFilesSuffix,
         ];
         return NamespaceOf(user) == layout.Namespace && names.Contains(NameOf(user));
     }

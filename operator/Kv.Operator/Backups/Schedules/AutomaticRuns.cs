@@ -14,9 +14,6 @@ internal sealed class AutomaticRuns(IKubernetesClient client, ISnapshotEvents ev
 {
     private const string Reason = "SnapshotNotScheduled";
 
-    private static readonly string[] Labels =
-        [SnapshotNames.ScheduleLabel, SnapshotNames.UpgradeLabel, SnapshotNames.CopyLabel];
-
     /// <summary>Handles a new snapshot that has the label of an automatic snapshot, although the cluster's status does
     /// not ask for that snapshot. If the operator has created the snapshot, the request has been withdrawn since, and
     /// the snapshot is deleted. Any other such snapshot loses the label, and so becomes a manual snapshot.</summary>
@@ -29,7 +26,8 @@ internal sealed class AutomaticRuns(IKubernetesClient client, ISnapshotEvents ev
 
         // A label is earned if the operator has asked for a snapshot of that kind under this name.
         string? earned = await FindEarnedLabelAsync(snapshot, cluster.Status, token);
-        string[] unearned = [.. Labels.Where(label => label != earned && snapshot.GetLabel(label) is not null)];
+        string[] unearned =
+            [.. SnapshotNames.AutomaticLabels.Where(label => label != earned && snapshot.GetLabel(label) is not null)];
         if (unearned.Length == 0)
             return false;
 

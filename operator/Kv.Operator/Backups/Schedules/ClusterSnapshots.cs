@@ -16,11 +16,14 @@ internal sealed record ClusterSnapshots(
     /// schedule therefore cannot use.</summary>
     public IReadOnlyList<string> ForeignNames { get; private init; } = [];
 
+    /// <summary>The snapshots whose files await retention although their KvSnapshots have been deleted.</summary>
+    public IReadOnlyList<V1KvSnapshot> Deleted { get; private init; } = [];
+
     /// <summary>Sorts the snapshots of a namespace into the groups of one cluster. The groups exclude the snapshots of
     /// another cluster that had the same name.</summary>
-    public static ClusterSnapshots Of(ClusterLayout layout, IList<V1KvSnapshot> inNamespace)
+    public static ClusterSnapshots Of(ClusterLayout layout, IList<V1KvSnapshot> inNamespace, V1KvSnapshot[] deleted)
     {
-        V1KvSnapshot[] all = [.. inNamespace.Where(each => each.Spec.Cluster == layout.Name)];
+        V1KvSnapshot[] all = [.. inNamespace.Where(each => each.Spec.Cluster == layout.Name), .. deleted];
         V1KvSnapshot[] With(string label) =>
         [
             .. all.Where(each => each.GetLabel(label) == layout.Name &&
@@ -30,6 +33,7 @@ internal sealed record ClusterSnapshots(
         return new ClusterSnapshots(
             all, With(SnapshotNames.ScheduleLabel), With(SnapshotNames.UpgradeLabel), With(SnapshotNames.CopyLabel))
         {
+            Deleted = deleted,
             ForeignNames = [.. inNamespace.Where(each => each.Spec.Cluster != layout.Name).Select(each => each.Name())],
         };
     }

@@ -3,6 +3,7 @@ using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Destinations;
+using Kv.Operator.Backups.Snapshots.Deletion;
 using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Status;
@@ -31,6 +32,7 @@ public sealed class ScheduleReconciler(
     private readonly ForeignBackups _foreign = new(client, clock);
     private readonly DestinationAccess _access = new(client, clock);
     private readonly SnapshotImport _import = new(client, clock);
+    private readonly SnapshotExpiry _expiry = new(client, events, new(client, events, defaults, clock));
 
     /// <summary>Whether a condition of a KvCluster is one of those that this reconciler owns.</summary>
     public static bool Writes(V1Condition condition) => OwnConditions.Contains(condition.Type);
@@ -65,11 +67,14 @@ public sealed class ScheduleReconciler(
     /// <returns>The delay before the next reconcile.</returns>
     private async Task<TimeSpan?> AdvanceAsync(ClusterLayout layout, CancellationToken token)
     {
-        // 1. Read the snapshots and the keys, and test the access to the destinations.
+        // 1. Read the snapshots and the keys, and test the access to the destinations. A snapshot whose KvSnapshot was
+        // deleted still counts, because its file exists.
         V1KvCluster cluster = layout.Cluster;
+        var ledger = new SnapshotLedger(client, events, layout.Namespace, layout.Name);
+        await ledger.LoadAsync(token);
         IList<V1KvSnapshot> inNamespace =
             await client.ListAsync<V1KvSnapshot>(layout.Namespace, cancellationToken: token);
-        var snapshots = ClusterSnapshots.Of(layout, inNamespace);
+        var snapshots = ClusterSnapshots.Of(layout, inNamespace, ledger.FindDeleted(inNamespace));
         BackupKeys keys = await BackupKeys.ReadAsync(client, layout.Namespace, layout.IdentitySecret, token);
         AccessTest[] tests = await _access.CheckAsync(layout, snapshots, token);
         DestinationState target = tests[0].Target;
@@ -82,7 +87,7 @@ public sealed class ScheduleReconciler(
         // The search looks for another cluster's snapshots in the folder, and the import creates KvSnapshots for files
         // that already exist there.
         DestinationCheck search = await _foreign.CheckAsync(layout, target, plan.Status, token);
-        FolderStep import = await _import.AdvanceAsync(layout, target, plan.Status, token);
+        FolderStep import = await _import.AdvanceAsync(layout, target, plan.Status, snapshots.Deleted, token);
         FolderStep[] steps = [.. tests.Select(test => test.Step), import];
         var copies = ScheduledCopies.Plan(layout, snapshots, target, copyTarget, clock.GetUtcNow());
 
@@ -104,8 +109,14 @@ public sealed class ScheduleReconciler(
 
         // 5. Delete the unwanted snapshots, but not while the cluster is paused, because a person may then be looking
         // for the backup to restore.
+        IReadOnlyList<V1KvSnapshot> expired = [];
         if (cluster.Spec.Paused != true)
-            await DeleteUnwantedAsync(layout, plan, copies, snapshots.LastReadable(keys), token);
+        {
+            await DeleteMisplacedAsync(cluster, plan.Misplaced.Concat(copies.Misplaced), token);
+            expired = await FindExpiredAsync(layout, plan, copies, snapshots.LastReadable(keys), token);
+        }
+
+        await _expiry.RunAsync(layout, ledger, inNamespace, expired, token);
 
         // A new snapshot waits until the destination has been searched for another cluster's snapshots. If that search
         // has no result, it must be started or read again soon.
@@ -127,11 +138,22 @@ public sealed class ScheduleReconciler(
         return next - now > Soon ? next - now : Soon;
     }
 
-    /// <summary>Deletes the KvSnapshots that the schedule no longer wants: pending ones that name an earlier
-    /// destination, and those that retention has expired, unless something still needs them.</summary>
+    /// <summary>Deletes the pending KvSnapshots that name an earlier destination.</summary>
+    private async Task DeleteMisplacedAsync(
+        V1KvCluster cluster, IEnumerable<V1KvSnapshot> snapshots, CancellationToken cancellationToken)
+    {
+        foreach (V1KvSnapshot misplaced in snapshots)
+        {
+            string text = $"Recreating the pending snapshot {misplaced.Name()} because its destination changed.";
+            events.Publish(cluster, isWarning: false, "SnapshotReplaced", text);
+            await client.DeleteAsync(misplaced, cancellationToken);
+        }
+    }
+
+    /// <summary>Returns the snapshots that retention has expired, unless something still needs them.</summary>
     /// <param name="spared">The newest snapshots that the present private keys can decrypt, which are kept even if they
     /// have expired.</param>
-    private async Task DeleteUnwantedAsync(
+    private Task<IReadOnlyList<V1KvSnapshot>> FindExpiredAsync(
         ClusterLayout layout,
         SchedulePlan plan,
         ScheduledCopies copies,
@@ -139,11 +161,6 @@ public sealed class ScheduleReconciler(
         CancellationToken cancellationToken)
     {
         V1KvCluster cluster = layout.Cluster;
-        foreach (V1KvSnapshot misplaced in plan.Misplaced.Concat(copies.Misplaced))
-        {
-            string text = $"Recreating the pending snapshot {misplaced.Name()} because its destination changed.";
-            await DeleteAsync(cluster, misplaced, "SnapshotReplaced", text, cancellationToken);
-        }
 
         // An expired snapshot is kept if the operator may not delete its file, which can be the case for a restored
         // snapshot. It is also kept while a copy reads from it, and while it is the last snapshot before a hibernation.
@@ -154,11 +171,7 @@ public sealed class ScheduleReconciler(
                 .Where(each => !copies.Originals.Contains(each.Name()))
                 .Where(each => each.Name() != cluster.Status?.Hibernation?.Snapshot),
         ];
-        foreach (V1KvSnapshot expired in await WithoutThoseInUseAsync(cluster, due, cancellationToken))
-        {
-            string text = $"Deleting the snapshot {expired.Name()} according to the retention policy.";
-            await DeleteAsync(cluster, expired, "SnapshotExpired", text, cancellationToken);
-        }
+        return WithoutThoseInUseAsync(cluster, due, cancellationToken);
     }
 
     /// <summary>Returns those of the snapshots that no restore is using. All clusters of the namespace are checked,
@@ -176,13 +189,6 @@ public sealed class ScheduleReconciler(
             .. snapshots.Where(each => !restoring.Contains(each.Name()))
                 .Where(each => !clusters.Any(reader => SnapshotUsage.IsReadBy(reader, each))),
         ];
-    }
-
-    private async Task DeleteAsync(
-        V1KvCluster cluster, V1KvSnapshot snapshot, string reason, string text, CancellationToken cancellationToken)
-    {
-        events.Publish(cluster, isWarning: false, reason, text);
-        await client.DeleteAsync(snapshot, cancellationToken);
     }
 
     /// <summary>Creates the KvSnapshot for the schedule's current run, under the name that the schedule's status has

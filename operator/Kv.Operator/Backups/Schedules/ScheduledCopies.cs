@@ -54,7 +54,10 @@ internal sealed record ScheduledCopies(
             return plan;
 
         V1KvSnapshot? copy = copies.Where(each => each.Spec.CopyOf == newest.Name()).MaxBy(RunNames.CopyNumberOf);
-        bool isDue = unfinished.Length == 0 && (copy is null || MustRepeat(copy, target, now));
+
+        // A copy is made from its original's KvSnapshot, so without that object it must wait for the next snapshot.
+        bool canCopy = unfinished.Length == 0 && !found.Deleted.Contains(newest);
+        bool isDue = canCopy && (copy is null || MustRepeat(copy, target, now));
         int nextNumber = copy is null ? 1 : RunNames.CopyNumberOf(copy) + 1;
 
         // A pending copy of an older snapshot from an earlier destination is deleted. Such a copy may never be able to
@@ -69,6 +72,8 @@ internal sealed record ScheduledCopies(
                 $"The snapshot {newest.Name()} has no copy with the present destination and credentials yet."),
             { Phase: SnapshotReport.Failed or SnapshotReport.Pending } status => Assessment.False(
                 "NotCopied", $"The KvSnapshot {copy.Name()} is in phase {status.Phase}: {status.Message}"),
+            null when found.Deleted.Contains(newest) => Assessment.False(
+                "NotCopied", $"The KvSnapshot {newest.Name()} was deleted before it was copied."),
             _ => Assessment.Unknown("Copying", $"The snapshot {newest.Name()} is being copied."),
         };
         return plan with

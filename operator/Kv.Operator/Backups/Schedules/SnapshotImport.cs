@@ -30,8 +30,13 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
     /// <summary>Advances the import of the snapshot files that already exist in the schedule's destination: starts the
     /// Job that lists the next page of files, or creates the KvSnapshots for a page that has been listed.</summary>
     /// <param name="status">The status to save. This method sets the progress of the import in it.</param>
+    /// <param name="deleted">The snapshots whose files await retention without a KvSnapshot.</param>
     public async Task<FolderStep> AdvanceAsync(
-        ClusterLayout layout, DestinationState target, KvScheduleStatus status, CancellationToken cancellationToken)
+        ClusterLayout layout,
+        DestinationState target,
+        KvScheduleStatus status,
+        IReadOnlyList<V1KvSnapshot> deleted,
+        CancellationToken cancellationToken)
     {
         SnapshotDestination destination = target.Destination;
         string place = FolderJobs.PlaceOf(destination);
@@ -66,7 +71,7 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
         if (JobResult.Parse<Page>(outcome.Output) is not { Entries: { } entries } page)
             return running;
 
-        foreach (V1KvSnapshot snapshot in entries.Select(entry => Build(layout, entry)).OfType<V1KvSnapshot>())
+        foreach (V1KvSnapshot snapshot in entries.Select(each => Build(layout, each, deleted)).OfType<V1KvSnapshot>())
             await CreateAsync(snapshot, cancellationToken);
         status.ImportedUpTo = page.More ? entries[^1].Path : null;
         FolderStep step = page.More
@@ -78,7 +83,7 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
     /// <summary>Builds the KvSnapshot for a snapshot file that a Job has found in the backup folder, so that the file
     /// can be restored and managed like any other snapshot. Returns null if the file is not a complete snapshot, or if
     /// no KvSnapshot can have written it.</summary>
-    private static V1KvSnapshot? Build(ClusterLayout layout, Entry entry)
+    private static V1KvSnapshot? Build(ClusterLayout layout, Entry entry, IReadOnlyList<V1KvSnapshot> deleted)
     {
         Match path = Regex.Match(entry.Path, PathPattern);
         string name = path.Groups["name"].Value;
@@ -117,10 +122,15 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
         if (SnapshotRecord.Read(snapshot) is null)
             return null;
 
-        // Only a scheduled snapshot from this cluster's own history falls under this cluster's retention.
-        if (RunNames.IsOfSchedule(name, layout.Name) && entry.Owner is not null && IsInherited(layout, snapshot))
+        // A snapshot falls under this cluster's retention if it did so before its KvSnapshot was deleted, or if it is a
+        // scheduled snapshot from this cluster's own history.
+        V1KvSnapshot? earlier = deleted.FirstOrDefault(
+            each => each.Status.Location == snapshot.Status.Location && SnapshotLineage.IsOf(each, layout));
+        bool isScheduled = RunNames.IsOfSchedule(name, layout.Name) && IsInherited(layout, snapshot);
+        if (entry.Owner is not null && (earlier is not null || isScheduled))
         {
-            snapshot.SetLabel(SnapshotNames.ScheduleLabel, layout.Name);
+            string? label = SnapshotNames.AutomaticLabels.FirstOrDefault(each => earlier?.GetLabel(each) is not null);
+            snapshot.SetLabel(label ?? SnapshotNames.ScheduleLabel, layout.Name);
             snapshot.SetAnnotation(Names.ClusterUid, layout.Uid);
             snapshot.SetAnnotation(SnapshotNames.ImportedInto, layout.Cluster.Status.ClusterId!);
             snapshot.Spec.DeletionPolicy = SnapshotDeletion.Delete;

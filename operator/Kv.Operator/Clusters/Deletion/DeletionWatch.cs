@@ -61,8 +61,8 @@ public sealed class DeletionWatch(
         return !_canVerify;
     }
 
-    /// <summary>Handles a watch event. If a KvCluster, or a KvSnapshot whose file must go with it, was deleted without
-    /// a finalizer, this method remembers the object so that <see cref="AdvanceAsync"/> cleans up after it.</summary>
+    /// <summary>Handles a watch event. If a KvCluster or a KvSnapshot was deleted without a finalizer, this method
+    /// remembers the object so that <see cref="AdvanceAsync"/> cleans up after it.</summary>
     public void Observe<TEntity>(EntityChange<TEntity> change)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
@@ -74,7 +74,7 @@ public sealed class DeletionWatch(
         TEntity before = change.Old ?? change.New;
         if (before.HasFinalizer(Names.Finalizer) || before.HasFinalizer(SnapshotNames.Finalizer))
             return;
-        if (change.New is V1KvSnapshot snapshot && !DeletionWithFinalizer.HasFileToDelete(snapshot))
+        if (change.New is V1KvSnapshot snapshot && change.IsTombstone && !FileDeletion.FollowsObject(snapshot))
             return;
         TEntity last = KubernetesJson.Clone(change.New);
         last.Metadata.DeletionTimestamp ??= clock.GetUtcNow().UtcDateTime;
@@ -106,6 +106,11 @@ public sealed class DeletionWatch(
                 isDone = await CleanAsync(deletion, cancellationToken);
                 deletion.DueAt = now + Recheck;
             }
+            catch (KubernetesException exception) when (exception.IsConflict || exception.IsAlreadyExists)
+            {
+                // Another controller has just written the same object.
+                deletion.DueAt = now;
+            }
             catch (KubernetesException exception)
             {
                 events.Publish(deletion.Entity, isWarning: true, "DeletionBlocked",
@@ -126,6 +131,10 @@ public sealed class DeletionWatch(
     {
         if (deletion.Entity is V1KvSnapshot snapshot)
         {
+            if (!deletion.WasMissed)
+                await SnapshotLedger.NoteDeletedAsync(client, events, defaults, snapshot, cancellationToken);
+            if (!FileDeletion.FollowsObject(snapshot))
+                return true;
             string? problem = await FindProblemAsync(deletion, SnapshotDefinition, cancellationToken);
             return await Snapshots.StartAsync(snapshot, problem, cancellationToken);
         }

@@ -17,7 +17,7 @@ namespace Kv.Operator.Backups.Snapshots.Deletion;
 internal sealed class DeletionWithFinalizer(
     IKubernetesClient client, ISnapshotEvents events, OperatorDefaults defaults, TimeProvider clock)
 {
-    private const string HelmRelease = "meta.helm.sh/release-name";
+    public const string HelmRelease = "meta.helm.sh/release-name";
 
     /// <summary>How long to wait after a KvSnapshot's deletion before asking whether its CRD is being deleted too. The
     /// caches of all API servers need this time to show that a CRD is terminating.</summary>
@@ -38,7 +38,8 @@ internal sealed class DeletionWithFinalizer(
             return null;
         if (await StopTakeJobAsync(snapshot, cancellationToken))
             return Soon;
-        if (!HasFileToDelete(snapshot))
+        await SnapshotLedger.NoteDeletedAsync(client, events, defaults, snapshot, cancellationToken);
+        if (!FileDeletion.FollowsObject(snapshot))
             return await RemoveFinalizerAsync(snapshot, cancellationToken);
         if (clock.GetUtcNow().UtcDateTime - snapshot.DeletionTimestamp() < CacheDelay)
             return Soon;
@@ -62,10 +63,6 @@ internal sealed class DeletionWithFinalizer(
             return ReportBlocked(snapshot, $"The API server rejected a request: {exception.Status.Message}.");
         }
     }
-
-    public static bool HasFileToDelete(V1KvSnapshot snapshot) =>
-        snapshot.Spec.DeletionPolicy == SnapshotDeletion.Delete &&
-        snapshot.Status is { StartedAt: not null } or { Restored: true };
 
     /// <summary>Checks whether Helm or the garbage collector may have deleted the KvSnapshot. Such a deletion looks the
     /// same as a deletion by a person, so the file is kept whenever one is possible.</summary>

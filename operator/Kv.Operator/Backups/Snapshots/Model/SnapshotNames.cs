@@ -42,7 +42,14 @@ public static class SnapshotNames
     /// file that already exists at the snapshot's location, instead of taking a new snapshot.</summary>
     public const string UseExistingFile = "kvoperator.io/use-existing-file";
 
+    /// <summary>An annotation of an automatic KvSnapshot. With the value <c>true</c>, deleting the KvSnapshot also
+    /// deletes its file. Retention sets it, and so can a user.</summary>
+    public const string DeleteFile = "kvoperator.io/delete-file";
+
     private const int NameMax = 40;
+
+    /// <summary>The labels of the snapshots that the operator takes by itself.</summary>
+    public static IReadOnlyList<string> AutomaticLabels { get; } = [ScheduleLabel, UpgradeLabel, CopyLabel];
 
     public static string TakeJobOf(V1KvSnapshot snapshot) => JobOf(snapshot, "take");
 
