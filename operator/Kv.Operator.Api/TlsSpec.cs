@@ -77,6 +77,9 @@ public sealed class ClientTlsSpec : ApiModel
         "User whose certificate snapshot Jobs connect with. It gets a Secret like those in users. If unset, Jobs use " +
         "CLUSTER-user-tls, or the server certificate if issuer is Secret.")]
     public string? SnapshotUser { get; set; }
+
+    /// <summary>Returns a copy that shares its lists and nested objects with these settings.</summary>
+    public ClientTlsSpec Copy() => (ClientTlsSpec)MemberwiseClone();
 }
 
 public sealed class PeerTlsSpec : ApiModel

@@ -27,12 +27,11 @@ internal static class SecuritySettings
     /// <param name="before">The settings that have applied so far; null for a new cluster.</param>
     public static KvSecurityStatus Of(V1KvCluster cluster, KvSecurityStatus? before)
     {
-        AuthSpec? auth = AuthOf(cluster, before?.Auth);
         return new KvSecurityStatus
         {
-            Tls = new TlsSpec { Client = ClientOf(cluster, before, auth), Peer = PeerOf(cluster, before) },
+            Tls = new TlsSpec { Client = ClientOf(cluster, before), Peer = PeerOf(cluster, before) },
             NetworkPolicy = PolicyOf(cluster.Spec.NetworkPolicy ?? new NetworkPolicySpec(), before?.NetworkPolicy),
-            Auth = auth,
+            Auth = AuthOf(cluster, before?.Auth),
         };
     }
 
@@ -41,9 +40,16 @@ internal static class SecuritySettings
     public static KvClusterSpec SpecOf(V1KvCluster cluster)
     {
         KvSecurityStatus settings = Of(cluster);
-        var tls = new TlsSpec { Client = IfEnabled(settings.Tls!.Client), Peer = IfEnabled(settings.Tls.Peer) };
-        bool hasTls = tls is not { Client: null, Peer: null };
-        return cluster.Spec.With(hasTls ? tls : null, settings.NetworkPolicy, settings.Auth);
+        TlsSpec? tls = IfEnabled(settings.Tls!.Client, settings.Tls.Peer);
+        return cluster.Spec.With(tls, settings.NetworkPolicy, settings.Auth);
+    }
+
+    /// <summary>Returns only the TLS settings of <see cref="SpecOf"/>. A pass asks for them hundreds of times, so this
+    /// method makes no deep copy.</summary>
+    public static TlsSpec? TlsOf(V1KvCluster cluster)
+    {
+        KvSecurityStatus? before = RememberedBy(cluster.Status);
+        return IfEnabled(ClientOf(cluster, before), PeerOf(cluster, before));
     }
 
     /// <summary>Returns the settings that a status has stored; null if the cluster is new. An operator of release 10
@@ -51,7 +57,7 @@ internal static class SecuritySettings
     private static KvSecurityStatus? RememberedBy(KvClusterStatus? status) =>
         status?.Security ?? (status is null or { Phase: null, ClusterId: null } ? null : Open);
 
-    private static ClientTlsSpec ClientOf(V1KvCluster cluster, KvSecurityStatus? before, AuthSpec? auth)
+    private static ClientTlsSpec ClientOf(V1KvCluster cluster, KvSecurityStatus? before)
     {
         ClientTlsSpec? kept = ClientInForce(cluster.Status) ?? before?.Tls?.Client;
         ClientTlsSpec client = cluster.Spec.Tls?.Client ?? kept ?? new ClientTlsSpec();
@@ -61,8 +67,9 @@ internal static class SecuritySettings
             return client;
 
         // Passwords may take the place of certificates, but only if they are asked for when the port gets TLS.
-        client = KubernetesJson.Clone(client);
-        client.RequireClientCertificate = IfEnabled(kept)?.RequireClientCertificate ?? auth?.Enabled != true;
+        bool hasAuth = cluster.Spec.Auth?.Enabled ?? WasAuthOn(cluster, before?.Auth);
+        client = client.Copy();
+        client.RequireClientCertificate = IfEnabled(kept)?.RequireClientCertificate ?? !hasAuth;
         return client;
     }
 
@@ -78,7 +85,7 @@ internal static class SecuritySettings
         ClientTlsSpec client = status!.Tls!.Settings?.Client ?? new ClientTlsSpec();
         if (state.AcceptsBoth == (client.AllowPlainText == true))
             return client;
-        client = KubernetesJson.Clone(client);
+        client = client.Copy();
         client.AllowPlainText = state.AcceptsBoth ? true : null;
         return client;
     }
@@ -135,7 +142,7 @@ internal static class SecuritySettings
         if (given?.Enabled is not null)
             return given;
 
-        bool wasOn = before?.Enabled == true || cluster.Status?.Auth is { Managed: true, Enabled: true };
+        bool wasOn = WasAuthOn(cluster, before);
         bool isLeftOut = given is null || IsEmpty(given);
         if (!wasOn && !isLeftOut)
             return given;
@@ -151,7 +158,16 @@ internal static class SecuritySettings
         return IsEmpty(auth) ? null : auth;
     }
 
+    private static bool WasAuthOn(V1KvCluster cluster, AuthSpec? before) =>
+        before?.Enabled == true || cluster.Status?.Auth is { Managed: true, Enabled: true };
+
     private static bool IsEmpty(AuthSpec auth) => KubernetesJson.Serialize(auth) == "{}";
+
+    private static TlsSpec? IfEnabled(ClientTlsSpec? client, PeerTlsSpec? peer)
+    {
+        var tls = new TlsSpec { Client = IfEnabled(client), Peer = IfEnabled(peer) };
+        return tls is { Client: null, Peer: null } ? null : tls;
+    }
 
     private static ClientTlsSpec? IfEnabled(ClientTlsSpec? client) => client?.Enabled == false ? null : client;
 

@@ -10,7 +10,7 @@ internal static class TlsInForce
     /// <summary>Returns the TLS state of the client and peer ports that the spec asks for.</summary>
     public static TlsRecord Wanted(V1KvCluster cluster)
     {
-        TlsSpec? tls = WantedBy(cluster);
+        TlsSpec? tls = SecuritySettings.TlsOf(cluster);
         TlsMode client = tls?.Client switch
         {
             null => TlsMode.Plain,
@@ -37,7 +37,7 @@ internal static class TlsInForce
     /// given state; null if neither port needs certificates.</summary>
     public static TlsSpec? Settings(V1KvCluster cluster, TlsRecord state)
     {
-        TlsSpec? wanted = WantedBy(cluster);
+        TlsSpec? wanted = SecuritySettings.TlsOf(cluster);
         TlsSpec? before = cluster.Status?.Tls?.Settings;
         var settings = new TlsSpec
         {
@@ -50,9 +50,7 @@ internal static class TlsInForce
     /// <summary>Whether the spec takes a port's certificates from another issuer or Secret than the one that the status
     /// records as in use. Turning TLS on or off does not count.</summary>
     public static bool HasNewIssuer(V1KvCluster cluster, TlsPort port) =>
-        HasNewIssuer(WantedBy(cluster), cluster.Status?.Tls?.Settings, port);
-
-    private static TlsSpec? WantedBy(V1KvCluster cluster) => SecuritySettings.SpecOf(cluster).Tls;
+        HasNewIssuer(SecuritySettings.TlsOf(cluster), cluster.Status?.Tls?.Settings, port);
 
     private static bool HasNewIssuer(TlsSpec? wanted, TlsSpec? before, TlsPort port) =>
         SourceOf(wanted, port) is { } next && SourceOf(before, port) is { } present && next != present;
