@@ -137,6 +137,11 @@ public sealed class KvClusterStatus : ApiModel
     [Description("Current step of a CA rotation. Absent if no rotation is in progress.")]
     public string? AuthorityRotation { get; set; }
 
+    [Description(
+        "The value of the annotation kvoperator.io/refuse-clients that lets the CA rotation go on. Set only while " +
+        "the rotation waits for clients.")]
+    public string? AuthorityRotationOverride { get; set; }
+
     [Description("What the client and peer ports accept. Set once the cluster has formed.")]
     public KvTlsStatus? Tls { get; set; }
 

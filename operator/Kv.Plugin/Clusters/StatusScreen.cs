@@ -229,11 +229,9 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         if (cluster.Status.Text(StatusField.AuthorityRotation) is not { Length: > 0 } step)
             return;
 
-        // The message of a step that waits for clients ends with the annotation that ends the wait.
-        string[] parts = step.Split($" with {Names.RefuseClients}=");
         screen.Line();
-        screen.Line(parts is [var wait, _] ? $"{wait}:" : step, Tone.Warning);
-        if (parts is [_, var value])
+        screen.Line(step, Tone.Warning);
+        if (cluster.Status.Text(StatusField.AuthorityRotationOverride) is { Length: > 0 } value)
         {
             screen.Command(
                 $"kubectl annotate kvcluster {cluster.Arguments} {Kubectl.ManagerFlag} --overwrite " +

@@ -19,6 +19,8 @@ internal static class StatusField
     public static readonly string AuthManaged = PathOf(nameof(KvClusterStatus.Auth.Managed));
     public static readonly string AuthMessage = PathOf(nameof(KvClusterStatus.Auth.Message));
     public static readonly string AuthorityRotation = PathOf(nameof(KvClusterStatus.AuthorityRotation));
+    public static readonly string AuthorityRotationOverride =
+        PathOf(nameof(KvClusterStatus.AuthorityRotationOverride));
     public static readonly string ClusterId = PathOf(nameof(KvClusterStatus.ClusterId));
     public static readonly string Conditions = PathOf(nameof(KvClusterStatus.Conditions));
     public static readonly string CopiedAt = PathOf(nameof(KvClusterStatus.CopiedAt));

@@ -141,7 +141,7 @@ public sealed class RevocationTests : IDisposable
         if (isKeyLost)
         {
             await World.StepUntilAsync(() => World.Cluster!.Status.AuthorityRotation is not null);
-            string confirmation = World.Cluster!.Status.AuthorityRotation!.Split($"{Names.RefuseClients}=")[1];
+            string confirmation = World.Cluster!.Status.AuthorityRotationOverride!;
             World.Change(cluster => cluster.SetAnnotation(Names.RefuseClients, confirmation));
         }
 

@@ -33,7 +33,7 @@ public sealed class RotationTests : IDisposable
     /// <summary>Sets the annotation that the status offers, and returns its value.</summary>
     internal static string EndWait(Harness world)
     {
-        string value = world.Cluster!.Status.AuthorityRotation!.Split($"{Names.RefuseClients}=")[1];
+        string value = world.Cluster!.Status.AuthorityRotationOverride!;
         world.Change(cluster => cluster.SetAnnotation(Names.RefuseClients, value));
         return value;
     }

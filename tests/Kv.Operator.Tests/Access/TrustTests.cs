@@ -65,6 +65,7 @@ public sealed class TrustTests : IDisposable
         await harness.SettleAsync();
 
         Assert.Null(harness.Cluster.Status.AuthorityRotation);
+        Assert.Null(harness.Cluster.Status.AuthorityRotationOverride);
         Assert.Equal(3, harness.Events.Count(line => line.Contains(" RotateAuthority ", StringComparison.Ordinal)));
     }
 

@@ -15,7 +15,7 @@ public sealed class RotationScreenTests
     {
         var wait = new RotationWait.ForOldCertificates("old-certificates-1A", [], default, TimeSpan.FromMinutes(5));
 
-        string screen = StatusOf(wait.Describe(), """["10.1.2.3 (pod shop/api-0)"]""");
+        string screen = StatusOf(wait.Describe(), wait.Override, """["10.1.2.3 (pod shop/api-0)"]""");
 
         Assert.Contains("\nCA rotation, step 2 of 2: waiting for 300 seconds", screen, Ordinal);
         Assert.Contains($"{Command}old-certificates-1A\n", screen, Ordinal);
@@ -25,18 +25,22 @@ public sealed class RotationScreenTests
     [Fact]
     public void The_wait_for_restarts_shows_the_command_that_confirms_them() => Assert.Contains(
         $"{Command}old-trust-1A\n",
-        StatusOf(new RotationWait.ForRestarts("old-trust-1A", IsKeyLost: false).Describe(), "[]"),
+        StatusOf("Any words.", "old-trust-1A", "[]"),
         Ordinal);
 
     [Fact]
     public void A_step_that_needs_only_time_offers_no_command()
     {
-        string screen = StatusOf("CA rotation, step 1 of 2: waiting.", "[]");
+        string screen = StatusOf("CA rotation, step 1 of 2: waiting.", "", "[]");
 
         Assert.Contains("\nCA rotation, step 1 of 2: waiting.\n", screen, Ordinal);
         Assert.DoesNotContain("annotate", screen, Ordinal);
     }
 
-    private static string StatusOf(string step, string clients) => EarlierLifeTests.StatusOf(
-        $$""" "authorityRotation": "{{step}}", "tls": { "clients": {{clients}} } """, hasForeignBackups: false, null);
+    private static string StatusOf(string step, string value, string clients) => EarlierLifeTests.StatusOf(
+        $$"""
+        "authorityRotation": "{{step}}", "authorityRotationOverride": "{{value}}", "tls": { "clients": {{clients}} }
+        """,
+        hasForeignBackups: false,
+        null);
 }

@@ -30,7 +30,7 @@ public sealed class LostAuthorityTests : RealNodeTest
         await PutAsync(cluster);
 
         // The lost CA cannot sign its successor, so the rotation waits for a person. This test's client keeps its copy.
-        string confirmation = (await cluster.GetAsync()).Status.AuthorityRotation!.Split('=')[^1];
+        string confirmation = (await cluster.GetAsync()).Status.AuthorityRotationOverride!;
         await cluster.AnnotateAsync(
             Names.RefuseClients, confirmation.Replace("old-trust", "old-certificates", StringComparison.Ordinal));
         await UntilReasonAsync(cluster, "OldAuthorityDropped");

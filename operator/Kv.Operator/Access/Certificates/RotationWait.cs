@@ -15,7 +15,7 @@ public abstract record RotationWait(string Override)
     /// meanwhile, and are valid for at least 30 more days when the wait begins.</summary>
     internal static readonly TimeSpan AfterLossMax = TimeSpan.FromDays(15);
 
-    /// <summary>The end of a message for the status. The kubectl plugin makes a command of it.</summary>
+    /// <summary>The end of a message for the status.</summary>
     private string Annotate => $"annotate the cluster with {Names.RefuseClients}={Override}";
 
     /// <summary>Returns what the present step waits for; null if it needs only its delay.</summary>

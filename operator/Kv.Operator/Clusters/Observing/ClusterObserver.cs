@@ -98,6 +98,7 @@ internal sealed class ClusterObserver(
             LogClaims = found.LogClaims,
             CertificatesEndAt = certificates.EndsAt,
             AuthorityRotation = certificates.Rotation,
+            AuthorityRotationOverride = certificates.Wait?.Override,
             AuthorityLoss = certificates.Loss,
             ConnectionFailures = _poller.Failures,
             IsAuthEnabled = observed.IsAuthEnabled,

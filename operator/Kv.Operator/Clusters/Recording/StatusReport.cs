@@ -89,7 +89,11 @@ public static class StatusReport
         if (observation.CertificatesEndAt is { } expiry)
             status.CertificatesExpireAt = expiry.UtcDateTime;
         if (observation.AuthorityRotation is { } rotation)
+        {
             status.AuthorityRotation = rotation.Length > 0 ? rotation : null;
+            status.AuthorityRotationOverride = observation.AuthorityRotationOverride;
+        }
+
         status.Tls = TlsReport.Make(layout, context, observation);
     }
 

@@ -26,6 +26,9 @@ public sealed record Observation(
     /// null if the CA was not read.</summary>
     public string? AuthorityRotation { get; init; }
 
+    /// <summary>The annotation's value that ends the rotation's wait for clients; null if it waits for none.</summary>
+    public string? AuthorityRotationOverride { get; init; }
+
     /// <summary>The clients that a CA rotation waits for, each as its address and pod.</summary>
     public IReadOnlyList<string> OldCertificateUsers { get; init; } = [];
 
