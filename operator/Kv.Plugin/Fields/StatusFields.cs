@@ -14,10 +14,13 @@ internal static class StatusField
     public static readonly string ArchiveReplacedBy = PathOf(nameof(KvClusterStatus.Archive.ReplacedBy));
     public static readonly string ArchiveTakenOverFrom = PathOf(nameof(KvClusterStatus.Archive.TakenOverFrom));
     public static readonly string ArchiveTimeline = PathOf(nameof(KvClusterStatus.Archive.Timeline));
+    public static readonly string ArchiveUntilRevision = PathOf(nameof(KvClusterStatus.Archive.UntilRevision));
     public static readonly string AuthEnabled = PathOf(nameof(KvClusterStatus.Auth.Enabled));
     public static readonly string AuthManaged = PathOf(nameof(KvClusterStatus.Auth.Managed));
     public static readonly string AuthMessage = PathOf(nameof(KvClusterStatus.Auth.Message));
     public static readonly string AuthorityRotation = PathOf(nameof(KvClusterStatus.AuthorityRotation));
+    public static readonly string AuthorityRotationOverride =
+        PathOf(nameof(KvClusterStatus.AuthorityRotationOverride));
     public static readonly string ClusterId = PathOf(nameof(KvClusterStatus.ClusterId));
     public static readonly string Conditions = PathOf(nameof(KvClusterStatus.Conditions));
     public static readonly string CopiedAt = PathOf(nameof(KvClusterStatus.CopiedAt));

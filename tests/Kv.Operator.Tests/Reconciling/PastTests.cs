@@ -1,6 +1,7 @@
 using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
+using Kv.Operator.Backups.Archives;
 using Kv.Operator.Resources.MemberPods;
 using Kv.Testing;
 using static System.StringComparison;

@@ -83,6 +83,13 @@ public sealed record IssuedCertificate(string Certificate, string Key)
         return made.ExportCertificatePem();
     }
 
+    /// <summary>Returns a serial number with which this CA can issue a certificate to a user of a KvCluster.</summary>
+    public byte[] NewSerial(string user, string clusterUid)
+    {
+        using var authority = X509Certificate2.CreateFromPem(Certificate);
+        return UserSerials.Create(authority.SubjectName, user, clusterUid);
+    }
+
     /// <summary>Issues a certificate for server and client authentication from this CA.</summary>
     /// <param name="subject">The common name; null for none.</param>
     /// <param name="names">The subject alternative names: host names and IP addresses.</param>
@@ -102,7 +109,10 @@ public sealed record IssuedCertificate(string Certificate, string Key)
         request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(
             authority, includeKeyIdentifier: true, includeIssuerAndSerial: false));
         DateTimeOffset end = now + life < authority.NotAfter ? now + life : authority.NotAfter;
-        using X509Certificate2 made = request.Create(authority, now - Backdating, end, serial);
+
+        // A CA that was copied from a site whose clock is ahead can be younger than the backdated time.
+        DateTimeOffset start = now - Backdating > authority.NotBefore ? now - Backdating : authority.NotBefore;
+        using X509Certificate2 made = request.Create(authority, start, end, serial);
         return new IssuedCertificate(made.ExportCertificatePem(), key.ExportPkcs8PrivateKeyPem());
     }
 

@@ -1,18 +1,22 @@
-using System.IO.Compression;
+using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using k8s.Models;
+using Kv.Operator.Access.Credentials;
+using Kv.Operator.Api;
 
 namespace Kv.Operator.Access.Revocation;
 
 /// <summary>The contents of the Secret that stores a <see cref="CertificateRegister"/>, as compressed JSON.</summary>
 internal sealed record StoredRegister(CertificateRecord[] Certificates, SalvagedList? Salvaged = null)
 {
-    public const string Key = "register.json.gz";
+    public const string Key = Names.CertificateRegisterKey;
 
-    /// <summary>More than the JSON of a full register.</summary>
-    private const int JsonBytesMax = 8 << 20;
+    public RevokedUser[]? Users { get; init; }
+
+    /// <summary>The fingerprint of the last copy of the source's register that was added to this one.</summary>
+    public string? SourceCopy { get; init; }
 
     /// <returns>Null if the Secret is missing or damaged.</returns>
     public static StoredRegister? Read(V1Secret? secret)
@@ -21,8 +25,10 @@ internal sealed record StoredRegister(CertificateRecord[] Certificates, Salvaged
             return null;
         try
         {
-            var stored = JsonSerializer.Deserialize(Unpack(compressed), RegisterJson.Default.StoredRegister);
+            var stored = JsonSerializer.Deserialize(PackedData.Unpack(compressed), RegisterJson.Default.StoredRegister);
             if (stored is null || Array.Exists(stored.Certificates, record => record is null))
+                return null;
+            if (Array.Exists(stored.Users ?? [], user => user is null || !Base64.IsValid(user.Issuer)))
                 return null;
 
             // The result is not needed. The call shows that the members will get a valid list.
@@ -36,23 +42,8 @@ internal sealed record StoredRegister(CertificateRecord[] Certificates, Salvaged
         }
     }
 
-    public byte[] ToBytes()
-    {
-        using var compressed = new MemoryStream();
-        using (var json = new GZipStream(compressed, CompressionLevel.Optimal))
-            JsonSerializer.Serialize(json, this, RegisterJson.Default.StoredRegister);
-        return compressed.ToArray();
-    }
-
-    private static byte[] Unpack(byte[] compressed)
-    {
-        using var source = new GZipStream(new MemoryStream(compressed), CompressionMode.Decompress);
-        using var json = new MemoryStream();
-        Span<byte> chunk = stackalloc byte[4096];
-        while (json.Length < JsonBytesMax && source.Read(chunk) is > 0 and int count)
-            json.Write(chunk[..count]);
-        return json.ToArray();
-    }
+    public byte[] ToBytes() =>
+        PackedData.Pack(JsonSerializer.SerializeToUtf8Bytes(this, RegisterJson.Default.StoredRegister));
 }
 
 /// <summary>The revocation list that the members had when the register was lost. It stays in force until its

@@ -104,9 +104,10 @@ public sealed class AuthReconciler(
 
             // "Pending" means a wait that usually ends soon, such as for the first member. Other problems are retried
             // more slowly, and so is a standby, which has no members until it takes over from the cluster that it
-            // follows.
+            // follows. A new cluster that waits for a person may wait as long.
             bool isPending = exception is UserProblemException { Reason: UserStatus.Pending };
-            if (!isPending || layout.IsStandby)
+            bool isHeldBack = cluster.Status is { ClusterId: null, Problems.Count: > 0 };
+            if (!isPending || layout.IsStandby || isHeldBack)
                 pause = Heartbeat / 2;
             await ReportWaitAsync(users, exception.Message, cancellationToken);
         }
@@ -333,7 +334,7 @@ public sealed class AuthReconciler(
         }
 
         AuthorityState authority = AuthoritySecretFormat.Read(secret);
-        return new UserIssuer(authority, authority.Bundle());
+        return new UserIssuer(authority, authority.Bundle()) { ClusterUid = layout.Uid };
     }
 
     /// <summary>Returns the etcd user names that no KvUser may take, because the operator, its Jobs or the cluster's

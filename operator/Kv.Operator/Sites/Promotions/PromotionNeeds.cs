@@ -147,7 +147,12 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
     {
         List<string> warnings = [];
         if (!await HasSameAuthorityAsync(layout, standby.Data, token))
-            warnings.Add("Clients need other TLS settings here, because the two clusters share no CA.");
+        {
+            warnings.Add(
+                "Clients need other TLS settings here, because the two clusters share no CA. To replace the Secret " +
+                $"{layout.AuthoritySecret} with the source's, run kubectl kv standby with --replace-identity.");
+        }
+
         if (await FindBackupGapAsync(layout, token) is { } gap)
             warnings.Add(gap);
         if (await UserDifferences.FindTakenSecretsAsync(client, users, token) is { } taken)
