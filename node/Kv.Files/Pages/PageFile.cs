@@ -13,6 +13,9 @@ public sealed class PageFile : IDisposable
     // Smaller steps would be inefficient, because each step also rewrites the path from the root.
     private const int MovedPagesMin = 64;
 
+    // Fewer freed pages are not worth the sync of a commit of their own.
+    private const long ReleasedBytesMin = 1 << 20;
+
     private readonly MappedFile _file;
     private readonly PageFileOptions _options;
     private readonly PagePool _pool;
@@ -117,6 +120,22 @@ public sealed class PageFile : IDisposable
 
     /// <summary>Starts a write transaction. Only one may be open at a time.</summary>
     public WriteTransaction BeginWrite() => BeginWrite(isDefragmenting: false);
+
+    /// <summary>Makes the pages that the last commit has freed available to the next one, if that would otherwise grow
+    /// the file. The older meta page still refers to those pages, so this takes an empty commit.</summary>
+    /// <param name="neededBytes">The size of the rows that the next commit will add.</param>
+    public void ReleaseFreedPagesFor(long neededBytes)
+    {
+        _pool.Reclaim();
+        int pageSize = _current.Meta.PageSize;
+
+        // A commit also rewrites old rows, its pages are not full, and some runs of free pages are too short for it.
+        bool hasRoom = _pool.Free.Count * pageSize >= 2 * (neededBytes + ReleasedBytesMin);
+        if (hasRoom || _pool.CountLastFreed() * pageSize < ReleasedBytesMin)
+            return;
+        using WriteTransaction empty = BeginWrite();
+        empty.Commit();
+    }
 
     /// <summary>Checks every page and reports all problems. This reads the whole file, so it is slow. No write
     /// transaction may be open.</summary>

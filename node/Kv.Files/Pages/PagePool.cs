@@ -31,6 +31,9 @@ internal sealed class PagePool
     /// <summary>Pages that wait for a state to be unpinned.</summary>
     public long WaitingCount { get; private set; }
 
+    /// <summary>Counts the pages that the last commit has freed.</summary>
+    public long CountLastFreed() => _states.Count > 1 ? _states[^2].PendingFree.Sum(run => (long)run.Count) : 0;
+
     public bool TryTake(int count, ulong limit, ulong transaction, out PageId start)
     {
         if (!_free.TryTake(count, limit, out start))

@@ -111,7 +111,7 @@ internal sealed class OpenedMember : IDisposable
             if (logSummary is not null && configuration.Bootstrap.ForcesNewCluster)
                 opened = ForceAlone(opened, backend, configuration, diagnostics);
             var pacer = new UpkeepPacer(() => backend.ConsistentIndex, storage.QuotaBytes ?? 0, TimeProvider.System);
-            var pace = new CompactionPace(pacer, () => backend.InUseBytes, new RuntimeHeap());
+            var pace = new CompactionPace(pacer, () => backend.UsedBytes, new RuntimeHeap());
             StoreParts store = OpenStore(configuration, backend, tokens, lanes, pace, diagnostics);
             return new OpenedMember(disk, files, lanes, opened, store) { Pacer = pacer, CompactionPace = pace };
         }

@@ -15,6 +15,9 @@ namespace Kv.Store;
 /// view is released.</para></summary>
 public sealed class Backend : IBucketReader, IDisposable
 {
+    /// <summary>About how many bytes a revision takes in the file besides its key and its value.</summary>
+    public const int RowOverheadBytes = 56;
+
     // One sealed batch is being written and one is queued. Further changes are more efficiently collected in the active
     // batch.
     private const int SealedMax = 2;
@@ -32,6 +35,7 @@ public sealed class Backend : IBucketReader, IDisposable
     private TimeSpan _lastSeal;
     private ulong _previousTerm;
     private bool _isCommitWanted;
+    private bool _hasJustPruned; // used only on the commit thread
     private bool _isDisposed;
 
     private Backend(OpenedStore opened, BackendOptions options)
@@ -56,6 +60,16 @@ public sealed class Backend : IBucketReader, IDisposable
 
     /// <summary>The size of the database without its free pages. Thread-safe.</summary>
     public long InUseBytes => File.Pages.InUseBytes;
+
+    /// <summary>An estimate of <see cref="InUseBytes"/> once all applied changes are committed. Thread-safe.</summary>
+    public long UsedBytes
+    {
+        get
+        {
+            StoreView view = Volatile.Read(ref _view);
+            return view.Pages.InUseBytes + view.MeasurePending().Bytes;
+        }
+    }
 
     /// <summary>The number of open read transactions. Thread-safe.</summary>
     public int OpenReadCount => File.Pages.OpenReadCount;
@@ -381,6 +395,9 @@ public sealed class Backend : IBucketReader, IDisposable
         StoreFile file = view.Pages.File;
         if (HasChanges(file, batches, pruned))
         {
+            if (_hasJustPruned)
+                file.Pages.ReleaseFreedPagesFor(view.MeasurePending().Bytes);
+            _hasJustPruned = pruned.Length > 0;
             using var write = file.Pages.BeginWrite();
             RowList rows = BatchWriter.Write(write, file, batches, pruned);
             write.Commit();

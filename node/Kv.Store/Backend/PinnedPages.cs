@@ -17,6 +17,7 @@ internal sealed class PinnedPages
         Invariant.Require(isThere);
         Keys = keys;
         Rows = file.Rows;
+        InUseBytes = file.Pages.InUseBytes;
     }
 
     public StoreFile File { get; }
@@ -24,6 +25,9 @@ internal sealed class PinnedPages
     public ReadTransaction Read => _read;
 
     public Bucket Keys { get; }
+
+    /// <summary>The size of this commit without its free pages.</summary>
+    public long InUseBytes { get; }
 
     /// <summary>The rows of <see cref="Keys"/>, as they were written. A read-only file gets them with its index.
     /// </summary>

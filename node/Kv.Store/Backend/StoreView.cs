@@ -15,6 +15,15 @@ internal sealed class StoreView(PinnedPages pages, PendingBatch[] batches)
 
     public PendingBatch Active => batches[^1];
 
+    /// <summary>The number of uncommitted rows, and about how much they will add to the file.</summary>
+    public (long Rows, long Bytes) MeasurePending()
+    {
+        (long rows, long bytes) = (0, 0);
+        foreach (PendingBatch batch in batches)
+            (rows, bytes) = (rows + batch.RowCount, bytes + batch.Bytes);
+        return (rows, bytes + (rows * Backend.RowOverheadBytes));
+    }
+
     /// <summary>The uncommitted rows up to a revision, which must have been applied.</summary>
     public IEnumerable<RowSummary> PendingRows(long upTo)
     {

@@ -3,10 +3,15 @@ using Kv.Files.Pages;
 
 namespace Kv.Store;
 
-/// <summary>Collects the compacted rows that one commit deletes, and loads their leaves.</summary>
+/// <summary>Collects the compacted rows that one commit deletes, and loads their leaves. The batch grows with the
+/// writes that wait for the same commit. Otherwise heavy writes would add more in each commit than the compaction
+/// deletes, and it would never catch up.</summary>
 internal sealed class DeletionBatch
 {
     private const int RowsMax = 10_000;
+
+    // A batch is collected between two commits, so it may be in only every other one.
+    private const int DeletedPerPending = 2;
 
     // The leaves of this many rows are read in parallel.
     private const int GroupRows = 32;
@@ -21,15 +26,19 @@ internal sealed class DeletionBatch
     private readonly List<RowSummary> _rows = [];
     private long _keptBytes;
     private long _loadedBytes;
+    private (long Rows, long Bytes) _pending;
 
     public IReadOnlyList<RowSummary> Rows => _rows;
 
     /// <summary>Whether the number of the rows, or the size of their leaves, is enough for one commit.</summary>
-    public bool IsFull => _rows.Count >= RowsMax || _keptBytes >= KeptBytesMax || _loadedBytes >= LoadedBytesMax;
+    public bool IsFull => _rows.Count >= Math.Max(RowsMax, _pending.Rows * DeletedPerPending)
+        || _keptBytes >= Math.Max(KeptBytesMax, _pending.Bytes)
+        || _loadedBytes >= LoadedBytesMax;
 
     /// <summary>Takes up to about <paramref name="rowsMax"/> more rows. Returns false if none are left.</summary>
     public bool Fill(StoreView view, IEnumerator<RowSummary> dropped, int rowsMax)
     {
+        _pending = view.MeasurePending();
         var leaves = new DeletionLoader(view.Pages.Keys);
         (long keptBefore, long loadedBefore) = (_keptBytes, _loadedBytes);
         for (long taken = 0; taken < rowsMax && !IsFull; taken += GroupRows)
