@@ -42,7 +42,7 @@ public sealed class Proposer(Inbox inbox, RequestIds ids, ReplicaView view, int 
     public void Return(Proposal proposal)
     {
         if (proposal.TryLeaveBacklog())
-            Backlog.End();
+            Backlog.End(proposal.Entry.Length);
         if (!proposal.MayBePooled)
             return;
         proposal.Clear();
@@ -65,7 +65,7 @@ public sealed class Proposer(Inbox inbox, RequestIds ids, ReplicaView view, int 
             return new ValueTask<KvError>(KvError.TooManyRequests);
         }
 
-        if (!Backlog.TryBegin())
+        if (!Backlog.TryBegin(entry.Length))
             return new ValueTask<KvError>(KvError.Overloaded);
         proposal.EnterBacklog();
         ValueTask<KvError> outcome = proposal.Begin(entry, trace);
@@ -83,7 +83,7 @@ public sealed class Proposer(Inbox inbox, RequestIds ids, ReplicaView view, int 
     {
         if (entry.Length > requestBytesMax)
             return new ValueTask<KvError>(KvError.RequestTooLarge);
-        Backlog.Begin();
+        Backlog.Begin(entry.Length);
         proposal.EnterBacklog();
         ValueTask<KvError> outcome = proposal.Begin(entry, trace, onlyInTerm);
         inbox.Post(ReplicaEvent.Propose(proposal));

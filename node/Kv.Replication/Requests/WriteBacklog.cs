@@ -8,7 +8,7 @@ namespace Kv.Replication;
 /// <code>
 ///   backlog limit = max(AlwaysMax, writes per second * patience)
 /// </code>
-/// Thread-safe. A request costs two interlocked additions.</summary>
+/// Thread-safe. A request costs four interlocked additions.</summary>
 /// <param name="timeout">How long a request may wait for its result.</param>
 public sealed class WriteBacklog(TimeSpan timeout, TimeProvider time)
 {
@@ -39,6 +39,9 @@ public sealed class WriteBacklog(TimeSpan timeout, TimeProvider time)
     /// <summary>The number of pending requests.</summary>
     public long Waiting => Volatile.Read(ref _cells.Begun) - Volatile.Read(ref _cells.Ended);
 
+    /// <summary>The size of the pending requests.</summary>
+    public long WaitingBytes => Volatile.Read(ref _cells.BegunBytes) - Volatile.Read(ref _cells.EndedBytes);
+
     /// <summary>The number of requests rejected so far.</summary>
     public long Refused => Interlocked.Read(ref _refused);
 
@@ -51,7 +54,7 @@ public sealed class WriteBacklog(TimeSpan timeout, TimeProvider time)
 
     /// <summary>Admits a request, or returns false if it would wait too long. Call <see cref="End"/> once for each
     /// admitted request.</summary>
-    public bool TryBegin()
+    public bool TryBegin(int bytes = 0)
     {
         long waiting = Waiting;
         if (waiting >= AlwaysMax && waiting >= WaitingMax)
@@ -60,15 +63,20 @@ public sealed class WriteBacklog(TimeSpan timeout, TimeProvider time)
             return false;
         }
 
-        Begin();
+        Begin(bytes);
         return true;
     }
 
     /// <summary>Admits a request without checking the limit.</summary>
-    public void Begin() => Interlocked.Increment(ref _cells.Begun);
-
-    public void End()
+    public void Begin(int bytes = 0)
     {
+        Interlocked.Increment(ref _cells.Begun);
+        Interlocked.Add(ref _cells.BegunBytes, bytes);
+    }
+
+    public void End(int bytes = 0)
+    {
+        Interlocked.Add(ref _cells.EndedBytes, bytes);
         long ended = Interlocked.Increment(ref _cells.Ended);
         if (ended % CompletionsPerSample == 0)
             SampleThroughput(ended);
@@ -91,13 +99,19 @@ public sealed class WriteBacklog(TimeSpan timeout, TimeProvider time)
     }
 
     // The counters are on separate cache lines, because different threads usually update them.
-    [StructLayout(LayoutKind.Explicit, Size = 192)]
+    [StructLayout(LayoutKind.Explicit, Size = 208)]
     private struct Cells
     {
         [FieldOffset(64)]
         public long Begun;
 
-        [FieldOffset(128)]
+        [FieldOffset(72)]
+        public long BegunBytes;
+
+        [FieldOffset(136)]
         public long Ended;
+
+        [FieldOffset(144)]
+        public long EndedBytes;
     }
 }

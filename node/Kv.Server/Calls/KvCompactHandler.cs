@@ -10,8 +10,13 @@ namespace Kv.Server.Calls;
 
 /// <summary>Handles KV.Compact. The request goes through the Raft log, and each member then compacts in the background.
 /// </summary>
+/// <param name="history">Null unless the member compacts by itself to free space.</param>
 internal sealed class KvCompactHandler(
-    RequestProposer log, StoreMaintenance maintenance, Authorizer authorizer, ResponseHeaders headers)
+    RequestProposer log,
+    StoreMaintenance maintenance,
+    Authorizer authorizer,
+    ResponseHeaders headers,
+    HistoryMonitor? history = null)
 {
     private static readonly Method<CompactionRequest, CompactionResponse> Compact = new(
         MethodType.Unary,
@@ -29,10 +34,19 @@ internal sealed class KvCompactHandler(
     {
         Caller caller = await authorizer.RequireRootAsync(context);
         await authorizer.RequireWritableAsync();
-        long revision;
+        bool isNew = request.Revision > history?.RequestedRevision;
+        ResponseHeader header;
         try
         {
-            (_, revision) = await log.ProposeAsync(new InternalRaftRequest { Compaction = request }, caller);
+            (_, long revision) = await log.ProposeAsync(new InternalRaftRequest { Compaction = request }, caller);
+            header = headers.At(revision);
+        }
+        catch (RpcException refused) when (
+            refused.Status.Equals(AlreadyCompacted) && isNew && request.Revision <= history?.FreedRevision)
+        {
+            // Only a member's own compaction has come first. etcd would accept this request, and a client that
+            // compacts on a schedule, such as Kubernetes' API server, would report the error as a failure.
+            header = headers.Now();
         }
         catch (RpcException refused) when (request.Physical && refused.Status.Equals(AlreadyCompacted))
         {
@@ -44,6 +58,6 @@ internal sealed class KvCompactHandler(
 
         if (request.Physical)
             await maintenance.UntilCompactedAsync(request.Revision, context.Deadline, context.CancellationToken);
-        return new CompactionResponse { Header = headers.At(revision) };
+        return new CompactionResponse { Header = header };
     }
 }

@@ -51,6 +51,9 @@ internal sealed class KvWriteHandler(
 
     private static ReadOnlyMemory<byte> BodyOf(byte[] entry) => entry.AsMemory(LoggedRequest.BodyRangeOf(entry));
 
+    private static long CostOf(byte[] entry) =>
+        LoggedRequest.TryParse(entry, out LoggedRequest request) ? QuotaCost.Of(request) : 0;
+
     private static bool NeedsRevisionCheck(RequestOpKind kind, ReadOnlySpan<byte> body) =>
         kind == RequestOpKind.Txn && TxnRevisionCheck.IsNeeded(body);
 
@@ -80,9 +83,11 @@ internal sealed class KvWriteHandler(
         error = CheckQuota(kind, body.Span);
         if (error != KvError.None)
             return RefuseAsync(error);
-        return admission.TryAdmit(body.Span, kind, call)
+        if (!admission.TryAdmit(body.Span, kind, call))
+            return AdmitLargeAsync(kind, entry, call, reply);
+        return quota.HasAmpleRoom(entry.Length)
             ? ProposeAsync(entry, TimesOf(kind), call, reply)
-            : AdmitLargeAsync(kind, entry, call, reply);
+            : AwaitRoomAndProposeAsync(kind, entry, call, reply);
     }
 
     // This member may not have applied a recent grant, or the end of an alarm. After a grant, the entry needs the new
@@ -108,8 +113,17 @@ internal sealed class KvWriteHandler(
     {
         KvError error = await admission.AdmitAsync(BodyOf(entry), kind, call);
         return error == KvError.None
-            ? await ProposeAsync(entry, TimesOf(kind), call, reply, mayPark: false)
+            ? await AwaitRoomAndProposeAsync(kind, entry, call, reply)
             : GrpcErrors.ToStatus(error);
+    }
+
+    private async ValueTask<Status> AwaitRoomAndProposeAsync(
+        RequestOpKind kind, byte[] entry, GrpcCall call, MessageWriter reply)
+    {
+        KvError error = await quota.AwaitRoomAsync(CostOf(entry));
+        return error == KvError.None
+            ? await ProposeAsync(entry, TimesOf(kind), call, reply, mayPark: false)
+            : await RefuseAsync(error);
     }
 
     private byte[] Encode(RequestOpKind kind, in ReadOnlySequence<byte> request, Caller caller) =>

@@ -40,6 +40,8 @@ internal sealed class LeaseGrpcService(
         GrpcErrors.ThrowIfRefused(LeaseStore.CheckTtl(request.TTL));
         await authorizer.RequireWritableAsync();
         KvError room = quota.CheckGrant();
+        if (room == KvError.None)
+            room = await quota.AwaitRoomAsync(QuotaCost.LeaseGrant);
         if (room != KvError.None)
         {
             if (room == KvError.NoSpace)

@@ -259,6 +259,9 @@ internal static class FlagList
         Text("auto-compaction-retention", "0",
             "How much history to keep: a duration in periodic mode (a plain number means hours), or a number of " +
             "revisions in revision mode. 0 disables automatic compaction."),
+        Switch("compact-before-full", "false",
+            "Compact the oldest history, only as far as needed, before it fills the quota or the memory. Not an " +
+            "etcd flag."),
         Number("compaction-batch-limit", "1000",
             "Number of revisions processed in one compaction batch; 0 means 1000."),
         Duration("compaction-sleep-interval", "10ms", "Pause between compaction batches.")

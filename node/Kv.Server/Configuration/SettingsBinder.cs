@@ -151,6 +151,7 @@ internal static class SettingsBinder
         return new CompactionSettings
         {
             Auto = Auto(settings),
+            CompactsBeforeFull = settings.Switch("compact-before-full"),
             BatchRevisions = batch == 0 ? DefaultCompactionBatch : batch,
         };
     }

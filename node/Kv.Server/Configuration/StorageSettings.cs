@@ -48,6 +48,9 @@ public sealed record CompactionSettings
 {
     public required AutoCompaction Auto { get; init; }
 
+    /// <summary>Whether the oldest history is compacted before it fills the quota or the memory.</summary>
+    public bool CompactsBeforeFull { get; init; }
+
     public required int BatchRevisions { get; init; }
 }
 

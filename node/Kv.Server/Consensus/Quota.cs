@@ -5,13 +5,13 @@ using Kv.Store;
 
 namespace Kv.Server.Consensus;
 
-/// <summary>Enforces the storage quota. A request that could grow the page file beyond the quota is rejected. The first
+/// <summary>Enforces the storage quota. A request for which <see cref="StoreRoom"/> has no room is rejected. The first
 /// rejection raises the NOSPACE alarm through the Raft log, and all members then reject such requests until an
 /// administrator frees space and disarms the alarm. Each full member raises its own alarm, so the alarm list shows
 /// which members need space.
 /// <para>It also enforces the limits on memory, leases, keys on a lease and prefixes. They raise no alarm, and only the
 /// member that receives a request checks them.</para></summary>
-internal sealed class Quota(StoreParts store, RequestProposer log, ulong memberId, long quotaBytes)
+internal sealed class Quota(StoreParts store, RequestProposer log, ulong memberId, StoreRoom room, WriteGate gate)
 {
     private int _isRaising;
     private long _refusedLeases;
@@ -20,7 +20,7 @@ internal sealed class Quota(StoreParts store, RequestProposer log, ulong memberI
     // Set to 1 when a request does not fit in this member's quota. RaiseAsync resets it.
     private int _lacksRoom;
 
-    public long Bytes => quotaBytes;
+    public long Bytes => room.QuotaBytes;
 
     /// <summary>If set, requests that add data are also rejected while the memory is full.</summary>
     public CallBudget? Memory { get; init; }
@@ -61,11 +61,26 @@ internal sealed class Quota(StoreParts store, RequestProposer log, ulong memberI
             return KvError.None;
         if (!freesMemory && Memory?.TryGrow() == false)
             return KvError.Overloaded;
-        if (QuotaCost.Fits(cost, store.Backend.FileBytes, quotaBytes))
-            return store.Alarms.HasNoSpace ? KvError.NoSpace : KvError.None;
-        Volatile.Write(ref _lacksRoom, 1);
-        return KvError.NoSpace;
+        return CheckSpace(cost);
     }
+
+    /// <summary>The fast path before a proposal. If it returns false, call <see cref="AwaitRoomAsync"/>.</summary>
+    public bool HasAmpleRoom(long bytes) => gate.IsOpenFor(bytes);
+
+    /// <summary>Lets a request that has passed <see cref="Check"/> wait at the <see cref="WriteGate"/>, and checks its
+    /// space again. Propose it at once afterwards, because the next request counts on seeing it.</summary>
+    public async ValueTask<KvError> AwaitRoomAsync(long cost)
+    {
+        if (cost == 0 || gate.IsOpenFor(cost))
+            return KvError.None;
+        KvError error = await gate.PassAsync(cost);
+        return error == KvError.None ? CheckSpace(cost) : error;
+    }
+
+    /// <summary>Raises this member's alarm after an entry has taken the file to the quota, unless the member can make
+    /// room by itself.</summary>
+    public Task RaiseUnlessMakingRoomAsync() =>
+        room.CompactsBeforeFull && !room.IsFullFor(cost: 1) ? Task.CompletedTask : RaiseAsync();
 
     /// <summary>Await this after <see cref="Check"/> returns NoSpace. It raises this member's alarm, unless the alarm
     /// is already raised or only another member is full.</summary>
@@ -98,6 +113,14 @@ internal sealed class Quota(StoreParts store, RequestProposer log, ulong memberI
     {
         Interlocked.Increment(ref count);
         return error;
+    }
+
+    private KvError CheckSpace(long cost)
+    {
+        if (!room.IsFullFor(cost))
+            return store.Alarms.HasNoSpace ? KvError.NoSpace : KvError.None;
+        Volatile.Write(ref _lacksRoom, 1);
+        return KvError.NoSpace;
     }
 
     private bool IsRaised() => store.Alarms.Raised(AlarmType.Nospace).Any(alarm => alarm.MemberID == memberId);

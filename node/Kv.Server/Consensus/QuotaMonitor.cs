@@ -51,7 +51,7 @@ internal sealed class QuotaMonitor(StoreParts store, long quotaBytes, IApplyObse
     {
         try
         {
-            await quota.RaiseAsync();
+            await quota.RaiseUnlessMakingRoomAsync();
         }
         catch (RpcException)
         {

@@ -17,15 +17,17 @@ internal sealed class RequestProposer(Proposer proposer, ProposalObserver observ
     /// <summary>Proposes a request. Throws <see cref="RpcException"/> with etcd's code and text if it is rejected.
     /// </summary>
     /// <param name="onlyInTerm">Applies only to priority requests; see <see cref="Proposer.ProposePriority"/>.</param>
+    /// <param name="repeatsId">Marks the request as the member's own; see <see cref="LoggedRequest.RepeatsId"/>.
+    /// </param>
     public async Task<Applied<IMessage?>> ProposeAsync(
-        InternalRaftRequest request, Caller caller = default, ulong onlyInTerm = 0)
+        InternalRaftRequest request, Caller caller = default, ulong onlyInTerm = 0, bool repeatsId = false)
     {
         ulong id = proposer.NextId();
         request.Header = new RequestHeader { ID = id, Username = caller.UserName, AuthRevision = caller.AuthRevision };
 
         // The leader's own revocations repeat their ID here, which etcd allows. The archive's history can so tell the
         // expiry of a lease from a client's revocation.
-        request.ID = request.LeaseRevoke is not null && onlyInTerm != 0 ? id : 0;
+        request.ID = repeatsId || (request.LeaseRevoke is not null && onlyInTerm != 0) ? id : 0;
         byte[] entry = request.ToByteArray();
         int field = LoggedRequest.FieldOf(entry);
         long start = Stopwatch.GetTimestamp();

@@ -200,6 +200,9 @@ internal static partial class Log
     public static partial void CompletedRevisionCompaction(
         ILogger log, long revision, long revisionCompactionRetention, TimeSpan took);
 
+    [LoggerMessage(LogLevel.Information, "compacted the oldest history to make room")]
+    public static partial void CompactedForRoom(ILogger log, long revision, long keptRevisions, string limit);
+
     [LoggerMessage(LogLevel.Warning, "failed auto compaction")]
     public static partial void FailedAutoCompaction(ILogger log, long revision, string reason);
 

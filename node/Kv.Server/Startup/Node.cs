@@ -185,6 +185,8 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
             leaseExpiry.RunAsync(_stop.Token),
             replicated.QuotaMonitor.RunAsync(services.Quota, _stop.Token),
             CreateCompactor(store, replicated, services).RunAsync(_stop.Token),
+            services.RoomKeeper?.CompactAsync(_stop.Token) ?? Task.CompletedTask,
+            services.RoomKeeper?.ShrinkAsync(_stop.Token) ?? Task.CompletedTask,
             CreateMemoryMonitor(store.Kv, services.Budget).RunAsync(_stop.Token),
             leaderLogger.RunAsync(_stop.Token),
             services.RequireLeaderStreams.RunAsync(_stop.Token),

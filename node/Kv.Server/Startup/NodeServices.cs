@@ -38,6 +38,7 @@ internal sealed class NodeServices : IDisposable
     private readonly LeaseTtlHandler _leases;
     private readonly ProposalObserver _proposals;
     private readonly NodeDiagnostics _diagnostics;
+    private readonly HistoryMonitor? _history;
 
     public NodeServices(
         NodeConfiguration configuration,
@@ -71,7 +72,14 @@ internal sealed class NodeServices : IDisposable
         StoreMaintenance = new StoreMaintenance(store, member.Lanes.Apply, member.Pacer, diagnostics);
         Usage = new MemberUsage(store.Kv, configuration, TimeProvider.System, diagnostics.Log);
         Usage.ReportTo(diagnostics.Metrics.Usage);
-        Quota = CreateQuota();
+        _history = replicated.HistoryMonitor;
+        var room = new StoreRoom(store, configuration.Storage.QuotaBytes ?? 0, _history is not null);
+        var gate = new WriteGate(room, _proposer.Backlog, TimeProvider.System) { OnWaiting = () => _history?.Signal() };
+        Quota = CreateQuota(room, gate);
+        RoomKeeper = _history is null ? null : new RoomKeeper(
+            store, room, gate, _history, replicated.View, Proposals, StoreMaintenance, TimerLane.Shared,
+            diagnostics.Log);
+        member.CompactionPace.IsAnotherDue = () => RoomKeeper is { IsMemoryShort: true };
         member.CompactionPace.IsPrefixQuotaNear = () => Quota.Prefixes is { IsAnyHistoryHalfFull: true };
         _authorizer = new Authorizer(
             store.Auth, store, logins.Tokens, Reads.ConfirmAsync, configuration.Tls.Client.RequiresCertificates)
@@ -144,6 +152,9 @@ internal sealed class NodeServices : IDisposable
 
     public Quota Quota { get; }
 
+    /// <summary>Null without <c>--compact-before-full</c>.</summary>
+    public RoomKeeper? RoomKeeper { get; }
+
     public LeaseExpiryTracker ExpiryTracker { get; }
 
     public CallBudget Budget { get; }
@@ -202,9 +213,9 @@ internal sealed class NodeServices : IDisposable
         _member.Store.Auth, _logins.Tokens, view, _authorizer, TimeProvider.System,
         _configuration.Timing.RequestTimeout);
 
-    private Quota CreateQuota()
+    private Quota CreateQuota(StoreRoom room, WriteGate gate)
     {
-        var quota = new Quota(_member.Store, Proposals, _member.MemberId, _configuration.Storage.QuotaBytes ?? 0)
+        var quota = new Quota(_member.Store, Proposals, _member.MemberId, room, gate)
         {
             Memory = Budget,
             Prefixes = Usage.Quotas,
@@ -234,7 +245,7 @@ internal sealed class NodeServices : IDisposable
         server.AddUnary("/etcdserverpb.KV/Put", writes.PutAsync);
         server.AddUnary("/etcdserverpb.KV/DeleteRange", writes.DeleteRangeAsync);
         server.AddUnary("/etcdserverpb.KV/Txn", writes.TxnAsync);
-        server.Add(new KvCompactHandler(Proposals, StoreMaintenance, _authorizer, _headers).Bind());
+        server.Add(new KvCompactHandler(Proposals, StoreMaintenance, _authorizer, _headers, _history).Bind());
         server.Add(reads.BindRangeStream());
     }
 }

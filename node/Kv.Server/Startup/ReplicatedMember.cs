@@ -48,10 +48,11 @@ internal sealed class ReplicatedMember : IDisposable
             Hold = () => FindHold(member),
         };
         checkpoints.StartFrom(member.Log.Contents.From.Index);
-        QuotaMonitor = new QuotaMonitor(
-            member.Store,
-            configuration.Storage.QuotaBytes ?? 0,
-            new ApplyObserver(diagnostics.Metrics, member.Store, timing.SlowApply, diagnostics.Log));
+        IApplyObserver observer =
+            new ApplyObserver(diagnostics.Metrics, member.Store, timing.SlowApply, diagnostics.Log);
+        if (configuration.Compaction.CompactsBeforeFull)
+            observer = HistoryMonitor = new HistoryMonitor(member.Store.Kv, observer);
+        QuotaMonitor = new QuotaMonitor(member.Store, configuration.Storage.QuotaBytes ?? 0, observer);
         member.Store.Members.Reconfigured =
             new MembershipReporter(member.ClusterId, member.MemberId, diagnostics.Log).OnReconfigured;
         RaftOptions raftOptions = HeapLimit.Fitted(ToRaft(member.MemberId, timing, diagnostics), MemoryLimits.Fit);
@@ -93,6 +94,9 @@ internal sealed class ReplicatedMember : IDisposable
     public AppliedStates States { get; }
 
     public QuotaMonitor QuotaMonitor { get; }
+
+    /// <summary>Null without <c>--compact-before-full</c>.</summary>
+    public HistoryMonitor? HistoryMonitor { get; }
 
     public LogLane Wal => _logLane;
 

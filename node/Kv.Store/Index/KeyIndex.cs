@@ -53,9 +53,11 @@ internal sealed class KeyIndex
     public int CountPast(ReadOnlySpan<byte> key)
     {
         IndexLeaf leaf = LeafOf(key);
-        int past = leaf.Keys.Find(key, out int position) ? leaf.Slots[position].Past : KeySlot.NoPast;
-        return past == KeySlot.NoPast ? 0 : _past[past].Count;
+        return leaf.Keys.Find(key, out int position) ? PastOf(leaf.Slots[position])?.Count ?? 0 : 0;
     }
+
+    /// <summary>A key's revisions in the table of older revisions; null if it has none there.</summary>
+    public PastRevisions? PastOf(in KeySlot slot) => slot.Past == KeySlot.NoPast ? null : _past[slot.Past];
 
     /// <summary>Finds this revision of the key, as a put or a tombstone.</summary>
     public RowId? FindRow(ReadOnlySpan<byte> key, Revision revision)

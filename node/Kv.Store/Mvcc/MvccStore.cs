@@ -233,18 +233,24 @@ public sealed class MvccStore : IHistory
         if (revision > _space.Current)
             return KvError.FutureRevision;
 
+        // The announcement comes first, so that no thread takes the new revision for that of a finished compaction.
+        StoreCompactor compactor = _compactor;
+        compactor.Announce();
         lock (_space.IndexLock)
             _space.Compacted = revision;
         Span<byte> encoded = stackalloc byte[Revision.EncodedBytes];
         new Revision(revision, 0).Encode(encoded, isDelete: false);
         _space.Backend.Put(StoreBucket.Meta, MetaKeys.ScheduledCompaction, encoded);
 
-        StoreCompactor compactor = _compactor;
         var job = new CompactionJob(revision, previous, KeepsHash: true, finished);
-        compactor.Announce();
         _space.Backend.CommitAfterEntry(() => compactor.Begin(job));
         return KvError.None;
     }
+
+    /// <summary>Finds the oldest revision at which a compaction would reach the goal, or come as close as it can.
+    /// <paramref name="found"/> runs on the compaction thread. Thread-safe.</summary>
+    public void FindCut(HistoryGoal goal, Action<HistoryCut> found) =>
+        new HistorySearch(_space, _compactionLane, goal, found).Begin();
 
     /// <summary>Executes an encoded <c>RangeRequest</c> that passed <see cref="RequestChecks.Range"/>. The caller must
     /// dispose the reply. Thread-safe.</summary>

@@ -37,8 +37,8 @@ public readonly ref struct LoggedRequest
 
     public ulong Id { get; }
 
-    /// <summary>Whether the ID also stands outside the header. A kv-node leader marks the expiry of a lease so.
-    /// </summary>
+    /// <summary>Whether the ID also stands outside the header. kv-node so marks the requests that no client has
+    /// made: the expiry of a lease, and a compaction that frees space.</summary>
     public bool RepeatsId { get; }
 
     /// <summary>The user name in UTF-8; empty for an unauthenticated request.</summary>

@@ -60,7 +60,8 @@ internal sealed class CallServer : IAsyncDisposable
         var proposer = new Proposer(_inbox, ids, view, requestBytesMax: 1 << 20);
         var proposals = new ProposalObserver(_metrics.Server.Proposals, _metrics.Requests);
         var log = new RequestProposer(proposer, proposals);
-        var quota = new Quota(store, log, ApplyHarness.MemberId, quotaBytes);
+        var room = new StoreRoom(store, quotaBytes, compactsBeforeFull: false);
+        var quota = new Quota(store, log, ApplyHarness.MemberId, room, new WriteGate(room, proposer.Backlog, Time));
         var headers = new ResponseHeaders(ApplyHarness.ClusterId, ApplyHarness.MemberId, view, store.Kv);
         _tokens = new SimpleTokens(Time, TimeSpan.FromMinutes(5));
         _learner = new LearnerRule(ApplyHarness.MemberId, store.Members);

@@ -19,7 +19,8 @@ public sealed class StoreLimitTests : IDisposable
     public StoreLimitTests()
     {
         _leases = new LeaseStore(_world.Store.Backend, ttlMin: 1, keysMax: 2);
-        _quota = new Quota(_world.Store with { Leases = _leases }, log: null!, memberId: 1, quotaBytes: 0)
+        var room = new StoreRoom(_world.Store, quotaBytes: 0, compactsBeforeFull: false);
+        _quota = new Quota(_world.Store with { Leases = _leases }, log: null!, memberId: 1, room, gate: null!)
         {
             Memory = _memory,
             LeasesMax = 2,
