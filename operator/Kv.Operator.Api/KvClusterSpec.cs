@@ -77,8 +77,8 @@ public sealed class KvClusterSpec : ApiModel
     public IList<EnvVariable>? Env { get; set; }
 
     [Description(
-        "Automatic compaction of key history. Set either keepMinutes or keepRevisions. If unset, history is kept " +
-        "until a client compacts it or the database reaches its quota.")]
+        "Automatic compaction of key history. Set either keepMinutes or keepRevisions. With or without it, the " +
+        "members compact the oldest history before it fills the storage quota or their memory.")]
     public CompactionSpec? Compaction { get; set; }
 
     [ItemsMaximum(256)]

@@ -94,10 +94,10 @@ public sealed class KvClusterStatus : ApiModel
     [Description("Time when the cluster started from copied volumes, with a new ID.")]
     public DateTime? CopiedAt { get; set; }
 
-    [Description("Time when the operator last compacted the key history because a database was full.")]
+    [Description("Time when the operator last tried to compact the key history because a database was full.")]
     public DateTime? CompactedAt { get; set; }
 
-    [Description("Revision of the store at that compaction.")]
+    [Description("Revision of the store at that time.")]
     public long? CompactedRevision { get; set; }
 
     [Description(

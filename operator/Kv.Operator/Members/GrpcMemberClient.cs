@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using Etcdserverpb;
-using Google.Protobuf;
 using Grpc.Core;
 using Kv.Client;
 using Kv.Operator.Clusters.Model;
@@ -19,7 +18,8 @@ namespace Kv.Operator.Members;
 public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock) : IMemberClient, IMemberCalls
 {
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan ChangeLimit = TimeSpan.FromSeconds(7);
+
+    internal static readonly TimeSpan ChangeLimit = TimeSpan.FromSeconds(7);
 
     /// <summary>The timeout for a compaction or a defragmentation. No call to a member has a longer timeout.</summary>
     internal static readonly TimeSpan StoreLimit = TimeSpan.FromMinutes(5);
@@ -178,29 +178,8 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
             new Maintenance.MaintenanceClient(invoker).MoveLeaderAsync(
                 new MoveLeaderRequest { TargetID = to }, options), ChangeLimit, cancellationToken);
 
-    /// <summary>Compacts the history of the keys up to the current revision, and waits until the member has removed the
-    /// old revisions from its database.</summary>
-    public async Task CompactAsync(MemberEndpoint member, CancellationToken cancellationToken)
-    {
-        RangeResponse now = await ChangeAsync(member, "read the revision", (invoker, options) =>
-            new KV.KVClient(invoker).RangeAsync(
-                new RangeRequest { Key = ByteString.CopyFrom(0), CountOnly = true }, options), ChangeLimit,
-            cancellationToken);
-        try
-        {
-            await ChangeAsync(member, "compact the key history", (invoker, options) =>
-                new KV.KVClient(invoker).CompactAsync(
-                    new CompactionRequest { Revision = now.Header.Revision, Physical = true },
-                    options), StoreLimit, cancellationToken);
-        }
-        catch (MemberCallException exception) when (
-            exception.InnerException is RpcException { StatusCode: StatusCode.OutOfRange })
-        {
-            // The error OutOfRange means that the history is already compacted up to this revision, which counts as
-            // success. Either nothing was written since the last compaction (for example, because the database is
-            // full), or another client compacted first.
-        }
-    }
+    public Task CompactAsync(MemberEndpoint member, long quotaBytes, CancellationToken cancellationToken) =>
+        new HistoryTrimmer(this, member, quotaBytes).TrimAsync(cancellationToken);
 
     /// <summary>Asks a member to defragment its database, which returns the unused space to the file system.</summary>
     public Task DefragmentAsync(MemberEndpoint member, CancellationToken cancellationToken) =>
@@ -448,7 +427,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         CancellationToken cancellationToken) =>
         CallAsync(member, what, send, ChangeLimit, cancellationToken);
 
-    private Task<T> ChangeAsync<T>(
+    internal Task<T> ChangeAsync<T>(
         MemberEndpoint member,
         string what,
         Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> call,

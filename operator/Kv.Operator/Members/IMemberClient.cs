@@ -40,8 +40,8 @@ public interface IMemberClient
 
     Task MoveLeaderAsync(MemberEndpoint leader, ulong to, CancellationToken cancellationToken);
 
-    /// <summary>Compacts the history of the keys up to the current revision.</summary>
-    Task CompactAsync(MemberEndpoint member, CancellationToken cancellationToken);
+    /// <summary>Compacts the oldest history of the keys, as far as is needed to clear a NOSPACE alarm.</summary>
+    Task CompactAsync(MemberEndpoint member, long quotaBytes, CancellationToken cancellationToken);
 
     Task DefragmentAsync(MemberEndpoint member, CancellationToken cancellationToken);
 

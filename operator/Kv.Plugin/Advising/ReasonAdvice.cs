@@ -119,7 +119,7 @@ internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceTex
     [
         new(
             Reasons.StoreFull,
-            $"Compaction and defragmentation did not free enough space. Or a member's " +
+            $"Compaction and defragmentation cannot free enough space. Or a member's " +
             $"{Link("memory is full", "reference/limits.md#a-full-member")}.",
             $"{Link($"Delete keys, or raise {Code("spec.storage.quota")}", "operate/full-store.md")} and, if " +
             $"needed, {Code("spec.storage.size")}. For memory, raise the limit, or delete keys and compact.")

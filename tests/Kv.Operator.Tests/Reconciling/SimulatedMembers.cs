@@ -361,7 +361,7 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
     public Task MoveLeaderAsync(MemberEndpoint leader, ulong to, CancellationToken cancellationToken) =>
         Change("move leader", () => Leader = to);
 
-    public Task CompactAsync(MemberEndpoint member, CancellationToken cancellationToken) =>
+    public Task CompactAsync(MemberEndpoint member, long quotaBytes, CancellationToken cancellationToken) =>
         Change("compact", FullOfHistory.Clear);
 
     public Task DefragmentAsync(MemberEndpoint member, CancellationToken cancellationToken) =>

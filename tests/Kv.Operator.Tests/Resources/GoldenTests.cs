@@ -42,6 +42,22 @@ public sealed class GoldenTests
         Assert.True(File.ReadAllText(path) == made, $"{name} is not as written; {Rewrite}=1 writes it anew.");
     }
 
+    [Fact]
+    public void Members_compact_before_they_are_full_unless_the_spec_or_an_adoption_prevents_it()
+    {
+        Assert.True(IsTurnedOn(_ => { }));
+        Assert.False(IsTurnedOn(spec => spec.Pod = new PodSpec { Flags = ["--compact-before-full=false"] }));
+        Assert.False(IsTurnedOn(spec => spec.Bootstrap = new BootstrapSpec { FromEtcd = new() }));
+
+        static bool IsTurnedOn(Action<KvClusterSpec> change)
+        {
+            V1KvCluster cluster = Layout("small").Cluster;
+            change(cluster.Spec);
+            V1Container node = Seed(new ClusterLayout(cluster, Defaults), "demo-0").Spec.Containers[0];
+            return node.Env.Any(variable => variable is { Name: RoomKeeping.Variable, Value: "true" });
+        }
+    }
+
     [Theory]
     [MemberData(nameof(Specs))]
     public void Every_pod_is_fit_for_the_restricted_profile(string name)

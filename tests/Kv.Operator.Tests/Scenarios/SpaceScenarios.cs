@@ -18,8 +18,30 @@ public sealed class SpaceScenarios(ScenarioFixture site, ITestOutputHelper outpu
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(10);
 
-    /// <summary>First fills the database with history, which compaction frees, and then with live data, which it
-    /// cannot.</summary>
+    [Fact]
+    public async Task A_cluster_with_only_a_quota_takes_ten_times_that_amount_as_rewrites()
+    {
+        const int Puts = 10 * (16 << 20) / ValueBytes;
+        site.Operator.Start();
+        await using ScenarioCluster cluster = await ScenarioCluster.CreateAsync(site, "busy", spec =>
+        {
+            spec.Replicas = 3;
+            spec.Storage.Quota = "16Mi";
+        });
+        await cluster.UntilReadyAsync();
+        var written = new Dictionary<string, ByteString>();
+
+        for (int number = 0; number < Puts; number++)
+            Assert.True(await TryPutAsync(cluster, written, $"few/{number % 8}", number), $"Put {number} was refused.");
+
+        await MustBeThereAsync(cluster, written);
+        var recent = new RangeRequest { Key = ByteString.CopyFromUtf8("few/1"), Revision = Puts - 40 };
+        Assert.Single((await AskAsync(cluster, invoker => new KV.KVClient(invoker).RangeAsync(recent))).Kvs);
+        Assert.Null((await cluster.GetAsync()).Status.CompactedAt);
+    }
+
+    /// <summary>The members do not compact by themselves here, like those of an earlier release. The test first fills
+    /// the database with history, which the operator frees, and then with live data, which it cannot.</summary>
     [Fact]
     public async Task A_store_full_of_history_is_compacted_and_live_data_needs_a_larger_quota()
     {
@@ -28,6 +50,7 @@ public sealed class SpaceScenarios(ScenarioFixture site, ITestOutputHelper outpu
         {
             spec.Replicas = 3;
             spec.Storage.Quota = "16Mi";
+            spec.Pod = new PodSpec { Flags = ["--compact-before-full=false"] };
         });
         await cluster.UntilReadyAsync();
         var written = new Dictionary<string, ByteString>();
@@ -41,6 +64,9 @@ public sealed class SpaceScenarios(ScenarioFixture site, ITestOutputHelper outpu
         output.WriteLine($"writes go on after {Stopwatch.GetElapsedTime(start).TotalSeconds:f1} s");
         Assert.All(ready.Status.Members!, line => Assert.NotNull(line.DefragmentedAt));
         await MustBeThereAsync(cluster, written);
+        var recent = new RangeRequest { Key = ByteString.CopyFromUtf8("few/1"), Revision = puts * 3 / 4 };
+        RangeResponse old = await AskAsync(cluster, invoker => new KV.KVClient(invoker).RangeAsync(recent));
+        Assert.Single(old.Kvs);
 
         puts = await FillAsync(cluster, written, number => $"many/{number}");
         output.WriteLine($"full again after {puts} puts of as many keys");

@@ -139,7 +139,8 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
             ClusterAction.UpdatePeerUrl update =>
                 calls.UpdateAsync(PreferredEndpoint(), update.Id, layout.PeerUrlOf(update.Member), cancellationToken),
             ClusterAction.MoveLeader move => MoveLeaderAsync(observation, state, move, cancellationToken),
-            ClusterAction.Compact => CompactAsync(PreferredEndpoint(), observation, state, cancellationToken),
+            ClusterAction.Compact compact =>
+                CompactAsync(PreferredEndpoint(), compact.QuotaBytes, observation, state, cancellationToken),
             ClusterAction.Defragment defragment =>
                 calls.DefragmentAsync(EndpointOf(observation, defragment.Member), cancellationToken),
             ClusterAction.LiftSeal lift =>
@@ -154,11 +155,15 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
     /// <summary>Compacts the key history through the given member. A failure is remembered before it is thrown, so that
     /// the planner can report it and pause before the next attempt.</summary>
     private async Task CompactAsync(
-        MemberEndpoint member, Observation observation, ReconcileState state, CancellationToken cancellationToken)
+        MemberEndpoint member,
+        long quotaBytes,
+        Observation observation,
+        ReconcileState state,
+        CancellationToken cancellationToken)
     {
         try
         {
-            await calls.CompactAsync(member, cancellationToken);
+            await calls.CompactAsync(member, quotaBytes, cancellationToken);
             state.CompactionFailure = null;
         }
         catch (MemberCallException exception)

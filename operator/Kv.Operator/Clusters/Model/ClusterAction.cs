@@ -461,11 +461,17 @@ public abstract record ClusterAction(string Why)
 
     public sealed record MoveLeader(string From, string To, ulong ToId, string Why) : ClusterAction(Why);
 
-    /// <summary>Compacts the history up to the current revision. Only a successful compaction is recorded, because a
-    /// failed one frees no space.</summary>
+    /// <summary>Compacts the oldest history, as far as that makes room, which may be not at all. Only a successful
+    /// attempt is recorded, because a failed one must be repeated.</summary>
     public sealed record Compact(string Why) : ClusterAction(Why)
     {
+        /// <summary>A database below this fraction of its quota counts as having free space again.</summary>
+        internal const double RoomFraction = 0.9;
+
+        /// <summary>The store's present revision.</summary>
         internal long Revision { get; init; }
+
+        internal long QuotaBytes { get; init; }
 
         public override ClusterRecord RecordResult(ClusterRecord record, DateTimeOffset now) =>
             record with { CompactedAt = now, CompactedRevision = Revision };

@@ -48,7 +48,7 @@ internal static class EventText
         ClusterAction.Promote promote => $"Promoting {promote.Member} to voter",
         ClusterAction.Remove remove => $"Removing {remove.Member.TrimStart('~')} from the cluster",
         ClusterAction.MoveLeader move => $"Moving leadership from {move.From.TrimStart('~')} to {move.To}",
-        ClusterAction.Compact => "Compacting the key history",
+        ClusterAction.Compact => "Compacting the oldest key history, as far as that makes room",
         ClusterAction.Defragment defragment => $"Defragmenting {defragment.Member}",
         ClusterAction.Disarm disarm => $"Disarming the {disarm.Kind.ToString().ToUpperInvariant()} alarm",
         _ => null,

@@ -67,6 +67,7 @@ public static class MemberPod
         [
             .. container.Env!,
             .. NodeVariables.ForEtcdctl(layout, member, ClientTlsFolder),
+            .. RoomKeeping.VariablesOf(layout, pod),
 
             // With this variable, a member that is still starting refuses connections instead of queueing them, so the
             // operator's calls fail at once instead of timing out.

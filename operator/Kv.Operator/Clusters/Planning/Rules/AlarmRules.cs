@@ -6,8 +6,7 @@ namespace Kv.Operator.Clusters.Planning.Rules;
 /// <summary>Handles CORRUPT and NOSPACE alarms.</summary>
 public static class AlarmRules
 {
-    /// <summary>A database below this fraction of its quota counts as having free space again.</summary>
-    private const double RoomFraction = 0.9;
+    private const double RoomFraction = ClusterAction.Compact.RoomFraction;
 
     /// <summary>The member ID that a CORRUPT alarm carries if the members' data differs, but no majority shows which
     /// member is wrong.</summary>
@@ -45,10 +44,10 @@ public static class AlarmRules
         return null;
     }
 
-    /// <summary>Handles a NOSPACE alarm. The rule compacts, defragments one member at a time (the leader last), and
-    /// disarms the alarm once all members have free space. If that frees too little, the rule returns null, so that
-    /// later rules can apply a larger quota or volume. It also returns null if there is no such alarm, or if no step
-    /// can be taken now.</summary>
+    /// <summary>Handles a NOSPACE alarm. The rule compacts as far as needed, defragments one member at a time (the
+    /// leader last), and disarms the alarm once all members have free space. If that frees too little, the rule returns
+    /// null, so that later rules can apply a larger quota or volume. It also returns null if there is no such alarm, or
+    /// if no step can be taken now.</summary>
     public static ClusterAction? ReclaimSpace(PlanContext context)
     {
         if (!context.HasAlarm(AlarmKind.NoSpace))
@@ -198,20 +197,24 @@ public static class AlarmRules
         DateTimeOffset? postponed = context.Voters.Select(member => member.Record.DefragmentedAt)
             .Where(last => last < context.Observed.Record.CompactedAt).Max() + times.BetweenSpaceRecoveries;
         return postponed > context.Now
-            ? $"Compaction did not free enough space, so the next defragmentation waits until {postponed:u}, or " +
+            ? $"Compaction cannot free enough space, so the next defragmentation waits until {postponed:u}, or " +
                 $"until it would make room. {Remedies}"
-            : $"Compaction did not free enough space. {Remedies}";
+            : $"Compaction cannot free enough space. {Remedies}";
     }
 
-    /// <summary>Compacts the key history up to the present revision, to make room in a full database. Returns null if a
-    /// compaction has failed only a moment ago, so that other rules can run before the next attempt.</summary>
+    /// <summary>Compacts the oldest key history, to make room in a full database. Returns null if a compaction has
+    /// failed only a moment ago, so that other rules can run before the next attempt.</summary>
     private static ClusterAction.Compact? Compact(PlanContext context)
     {
         bool hasJustFailed = context.Observed.CompactionFailure is { } failure &&
             context.Now - failure.At < context.Desired.Times.BetweenCompactions;
         return hasJustFailed
             ? null
-            : new ClusterAction.Compact("The database has reached its quota.") { Revision = RevisionOf(context) };
+            : new ClusterAction.Compact("The database has reached its quota.")
+            {
+                Revision = RevisionOf(context),
+                QuotaBytes = context.Rollout.QuotaBytes,
+            };
     }
 
     private static long RevisionOf(PlanContext context) => context.Observed.Answers.Max(answer => answer.Revision);
