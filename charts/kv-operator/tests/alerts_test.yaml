@@ -314,11 +314,12 @@ tests:
   - { series: 'kv_node_requests_in_flight{namespace="data",job="demo",instance="demo-0"}', values: '0x90' }
   - { series: 'kv_node_requests_in_flight{namespace="data",job="demo",instance="demo-1"}', values: '0x90' }
   - { series: 'kv_node_requests_in_flight{namespace="data",job="demo",instance="demo-2"}', values: '0x90' }
-  - { series: 'etcd_mvcc_db_total_size_in_bytes{namespace="data",job="demo",instance="demo-0"}', values: '85x90' }
+  - { series: 'etcd_mvcc_db_total_size_in_use_in_bytes{namespace="data",job="demo",instance="demo-0"}', values: '85x90' }
   - { series: 'etcd_server_quota_backend_bytes{namespace="data",job="demo",instance="demo-0"}', values: '100x90' }
-  - { series: 'etcd_mvcc_db_total_size_in_bytes{namespace="data",job="demo",instance="demo-1"}', values: '50x90' }
+  - { series: 'etcd_mvcc_db_total_size_in_use_in_bytes{namespace="data",job="demo",instance="demo-1"}', values: '50x90' }
+  - { series: 'etcd_mvcc_db_total_size_in_bytes{namespace="data",job="demo",instance="demo-1"}', values: '95x90' }
   - { series: 'etcd_server_quota_backend_bytes{namespace="data",job="demo",instance="demo-1"}', values: '100x90' }
-  - { series: 'etcd_mvcc_db_total_size_in_bytes{namespace="data",job="demo",instance="demo-2"}', values: '95x90' }
+  - { series: 'etcd_mvcc_db_total_size_in_use_in_bytes{namespace="data",job="demo",instance="demo-2"}', values: '95x90' }
   - { series: 'etcd_server_quota_backend_bytes{namespace="data",job="demo",instance="demo-2"}', values: '0x90' }
   alert_rule_test:
   - eval_time: 9m
@@ -330,7 +331,7 @@ tests:
 - interval: 1m
   input_series:
   - { series: 'kv_node_requests_in_flight{namespace="data",job="demo",instance="demo-0"}', values: '0x90' }
-  - { series: 'etcd_mvcc_db_total_size_in_bytes{namespace="data",job="demo",instance="demo-0"}', values: '95x90' }
+  - { series: 'etcd_mvcc_db_total_size_in_use_in_bytes{namespace="data",job="demo",instance="demo-0"}', values: '95x90' }
   - { series: 'etcd_server_quota_backend_bytes{namespace="data",job="demo",instance="demo-0"}', values: '100x90' }
   alert_rule_test:
   - eval_time: 9m
