@@ -2444,7 +2444,7 @@ spec:
                     maxLength: 20
                     pattern: "^(0*[1-9][0-9]*(\\.[0-9]+)?|0+\\.[0-9]*[1-9][0-9]*)(Ki|Mi|Gi|Ti|k|M|G|T)?$"
                   resumeFrom:
-                    description: "What a new cluster does with the volumes that already have its members' names. A cluster ID resumes that cluster. Copy starts a cluster with a new ID from the most recent volume. None leaves the volumes unused, and starts empty or from spec.bootstrap. If unset, the cluster uses the volumes when the choice is clear. Ignored after the cluster has formed."
+                    description: "What a new cluster does with the volumes that already have its members' names. A cluster ID resumes that cluster. Copy starts a cluster with a new ID from the most recent volume. None leaves the volumes unused, and starts empty or from spec.bootstrap, even beside the backups of an earlier cluster. If unset, the cluster uses the volumes when the choice is clear. Ignored after the cluster has formed."
                     type: string
                     minLength: 1
                     maxLength: 16
@@ -3016,7 +3016,7 @@ spec:
                           description: The public key.
                           type: string
                   replaced:
-                    description: True if the archive says that a standby has taken over. The archiver then deletes nothing.
+                    description: Whether the archive says that a standby has taken over. If so, the archiver deletes nothing. Unset until the archiver has looked.
                     type: boolean
                   replacedAt:
                     description: Time when the operator first saw that.
@@ -3101,6 +3101,9 @@ spec:
                     format: int32
               authorityRotation:
                 description: Current step of a CA rotation. Absent if no rotation is in progress.
+                type: string
+              authorityRotationOverride:
+                description: The value of the annotation kvoperator.io/refuse-clients that lets the CA rotation go on. Set only while the rotation waits for clients.
                 type: string
               certificatesExpireAt:
                 description: "Earliest expiry time of the cluster's certificates."
@@ -3988,11 +3991,11 @@ spec:
                         - Forced
                         - Drill
                   survivor:
-                    description: Rebuilds a cluster that has lost its quorum from one of its members.
+                    description: Rebuilds a cluster that has lost its quorum from one of its members, or from its archive.
                     type: object
                     properties:
                       member:
-                        description: Name of the member whose data is kept. Defaults to the member with the most recent log.
+                        description: Name of the member whose data is kept. By default, the members and the archive are compared, and the one with the most recent log is used.
                         type: string
                         minLength: 1
                         maxLength: 63
@@ -4144,7 +4147,7 @@ spec:
                     description: "The plan in words: a list of the result, what is lost, what is kept, and what happens next."
                     type: string
                   timeline:
-                    description: The timeline of the archive that has the moment.
+                    description: The timeline of the archive that has the moment. Unset if the data comes from elsewhere.
                     type: integer
                     format: int32
               startedAt:
@@ -4242,7 +4245,7 @@ spec:
                 maxLength: 8
                 pattern: "^[1-9][0-9]{0,5}[mhdw]$"
               deletionPolicy:
-                description: Whether to keep or delete the stored snapshot file when this KvSnapshot is deleted. The file is always kept if the KvSnapshot is deleted with its namespace, CRD, owner or Helm release.
+                description: Whether to keep or delete the stored snapshot file when this KvSnapshot is deleted. The file is always kept if the KvSnapshot is deleted with its namespace, CRD, owner or Helm release. For an automatic snapshot, Delete takes effect only when the snapshot expires, or with the annotation kvoperator.io/delete-file=true.
                 type: string
                 default: Retain
                 enum:

@@ -74,7 +74,7 @@ spec:
                 maxLength: 8
                 pattern: "^[1-9][0-9]{0,5}[mhdw]$"
               deletionPolicy:
-                description: Whether to keep or delete the stored snapshot file when this KvSnapshot is deleted. The file is always kept if the KvSnapshot is deleted with its namespace, CRD, owner or Helm release.
+                description: Whether to keep or delete the stored snapshot file when this KvSnapshot is deleted. The file is always kept if the KvSnapshot is deleted with its namespace, CRD, owner or Helm release. For an automatic snapshot, Delete takes effect only when the snapshot expires, or with the annotation kvoperator.io/delete-file=true.
                 type: string
                 default: Retain
                 enum:

@@ -2402,7 +2402,7 @@ spec:
                     maxLength: 20
                     pattern: "^(0*[1-9][0-9]*(\\.[0-9]+)?|0+\\.[0-9]*[1-9][0-9]*)(Ki|Mi|Gi|Ti|k|M|G|T)?$"
                   resumeFrom:
-                    description: "What a new cluster does with the volumes that already have its members' names. A cluster ID resumes that cluster. Copy starts a cluster with a new ID from the most recent volume. None leaves the volumes unused, and starts empty or from spec.bootstrap. If unset, the cluster uses the volumes when the choice is clear. Ignored after the cluster has formed."
+                    description: "What a new cluster does with the volumes that already have its members' names. A cluster ID resumes that cluster. Copy starts a cluster with a new ID from the most recent volume. None leaves the volumes unused, and starts empty or from spec.bootstrap, even beside the backups of an earlier cluster. If unset, the cluster uses the volumes when the choice is clear. Ignored after the cluster has formed."
                     type: string
                     minLength: 1
                     maxLength: 16
@@ -2974,7 +2974,7 @@ spec:
                           description: The public key.
                           type: string
                   replaced:
-                    description: True if the archive says that a standby has taken over. The archiver then deletes nothing.
+                    description: Whether the archive says that a standby has taken over. If so, the archiver deletes nothing. Unset until the archiver has looked.
                     type: boolean
                   replacedAt:
                     description: Time when the operator first saw that.
@@ -3059,6 +3059,9 @@ spec:
                     format: int32
               authorityRotation:
                 description: Current step of a CA rotation. Absent if no rotation is in progress.
+                type: string
+              authorityRotationOverride:
+                description: The value of the annotation kvoperator.io/refuse-clients that lets the CA rotation go on. Set only while the rotation waits for clients.
                 type: string
               certificatesExpireAt:
                 description: "Earliest expiry time of the cluster's certificates."

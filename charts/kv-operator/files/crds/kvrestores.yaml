@@ -136,11 +136,11 @@ spec:
                         - Forced
                         - Drill
                   survivor:
-                    description: Rebuilds a cluster that has lost its quorum from one of its members.
+                    description: Rebuilds a cluster that has lost its quorum from one of its members, or from its archive.
                     type: object
                     properties:
                       member:
-                        description: Name of the member whose data is kept. Defaults to the member with the most recent log.
+                        description: Name of the member whose data is kept. By default, the members and the archive are compared, and the one with the most recent log is used.
                         type: string
                         minLength: 1
                         maxLength: 63
@@ -292,7 +292,7 @@ spec:
                     description: "The plan in words: a list of the result, what is lost, what is kept, and what happens next."
                     type: string
                   timeline:
-                    description: The timeline of the archive that has the moment.
+                    description: The timeline of the archive that has the moment. Unset if the data comes from elsewhere.
                     type: integer
                     format: int32
               startedAt:
