@@ -98,7 +98,7 @@
       The member still runs, but may not start again. Take a snapshot before you restart it.
 - alert: KvMemberStoreNearQuota
   expr: >-
-    etcd_mvcc_db_total_size_in_bytes / (etcd_server_quota_backend_bytes > 0) > 0.8
+    max_over_time(etcd_mvcc_db_total_size_in_use_in_bytes[5m]) / (etcd_server_quota_backend_bytes > 0) > 0.8
     and on (namespace, job, instance) (kv_node_requests_in_flight or up{container="kv-node"})
   for: 10m
   labels: { severity: warning }
@@ -113,7 +113,7 @@
       The prefix {{ .Labels.prefix }} grew most in the last hour, by {{ .Value | humanize1024 }}B.{{ end }}
 - alert: KvMemberStoreNearQuota
   expr: >-
-    etcd_mvcc_db_total_size_in_bytes / (etcd_server_quota_backend_bytes > 0) > 0.9
+    max_over_time(etcd_mvcc_db_total_size_in_use_in_bytes[5m]) / (etcd_server_quota_backend_bytes > 0) > 0.9
     and on (namespace, job, instance) (kv_node_requests_in_flight or up{container="kv-node"})
   for: 10m
   labels: { severity: critical }

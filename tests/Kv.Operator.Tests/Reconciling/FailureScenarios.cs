@@ -200,7 +200,7 @@ internal static class FailureScenarios
                 cluster.Spec.Version = "3.7.2";
             });
         });
-        harness.Change(cluster => cluster.Spec.Snapshots!.Destination.PersistentVolumeClaim!.ClaimName = "right");
+        harness.Change(cluster => cluster.Spec.Snapshots!.Destination.S3!.Bucket = "right");
         await harness.StepAsync();
         return harness;
     }

@@ -1198,7 +1198,7 @@ spec:
                     - NodePort
                     - LoadBalancer
               compaction:
-                description: Automatic compaction of key history. Set either keepMinutes or keepRevisions. If unset, history is kept until a client compacts it or the database reaches its quota.
+                description: Automatic compaction of key history. Set either keepMinutes or keepRevisions. With or without it, the members compact the oldest history before it fills the storage quota or their memory.
                 type: object
                 properties:
                   keepMinutes:
@@ -3071,11 +3071,11 @@ spec:
                 description: Cluster ID, in hexadecimal. It is set when the cluster forms, and changes only if the cluster is recovered from a snapshot, its archive or copied volumes.
                 type: string
               compactedAt:
-                description: Time when the operator last compacted the key history because a database was full.
+                description: Time when the operator last tried to compact the key history because a database was full.
                 type: string
                 format: date-time
               compactedRevision:
-                description: Revision of the store at that compaction.
+                description: Revision of the store at that time.
                 type: integer
                 format: int64
               conditions:

@@ -259,6 +259,8 @@ spec:
       value: /etc/kv/client-tls/tls.crt
     - name: ETCDCTL_KEY
       value: /etc/kv/client-tls/tls.key
+    - name: ETCD_COMPACT_BEFORE_FULL
+      value: "true"
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "registry.example/kv-node:3.7.1"
@@ -458,6 +460,8 @@ spec:
       value: /etc/kv/client-tls/tls.crt
     - name: ETCDCTL_KEY
       value: /etc/kv/client-tls/tls.key
+    - name: ETCD_COMPACT_BEFORE_FULL
+      value: "true"
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "registry.example/kv-node:3.7.1"
@@ -656,6 +660,8 @@ spec:
       value: /etc/kv/client-tls/tls.crt
     - name: ETCDCTL_KEY
       value: /etc/kv/client-tls/tls.key
+    - name: ETCD_COMPACT_BEFORE_FULL
+      value: "true"
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "registry.example/kv-node:3.7.1"

@@ -188,6 +188,8 @@ spec:
       value: /etc/kv/client-tls/tls.crt
     - name: ETCDCTL_KEY
       value: /etc/kv/client-tls/tls.key
+    - name: ETCD_COMPACT_BEFORE_FULL
+      value: "true"
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "kvoperator/kv-node:3.7.1"
@@ -255,6 +257,8 @@ spec:
     env:
     - name: DOTNET_EnableDiagnostics
       value: "0"
+    - name: ETCD_COMPACT_BEFORE_FULL
+      value: "true"
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "kvoperator/kv-node:3.7.1"
@@ -382,6 +386,8 @@ spec:
       value: /etc/kv/client-tls/tls.crt
     - name: ETCDCTL_KEY
       value: /etc/kv/client-tls/tls.key
+    - name: ETCD_COMPACT_BEFORE_FULL
+      value: "true"
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "kvoperator/kv-node:3.7.1"
@@ -443,6 +449,8 @@ spec:
     env:
     - name: DOTNET_EnableDiagnostics
       value: "0"
+    - name: ETCD_COMPACT_BEFORE_FULL
+      value: "true"
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "kvoperator/kv-node:3.7.1"
@@ -563,6 +571,8 @@ spec:
       value: /etc/kv/client-tls/tls.crt
     - name: ETCDCTL_KEY
       value: /etc/kv/client-tls/tls.key
+    - name: ETCD_COMPACT_BEFORE_FULL
+      value: "true"
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "kvoperator/kv-node:3.7.1"
@@ -718,6 +728,8 @@ spec:
       value: /etc/kv/client-tls/tls.crt
     - name: ETCDCTL_KEY
       value: /etc/kv/client-tls/tls.key
+    - name: ETCD_COMPACT_BEFORE_FULL
+      value: "true"
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "kvoperator/kv-node:3.7.1"

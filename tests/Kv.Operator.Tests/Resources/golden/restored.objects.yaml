@@ -200,6 +200,8 @@ spec:
       value: /etc/kv/client-tls/tls.crt
     - name: ETCDCTL_KEY
       value: /etc/kv/client-tls/tls.key
+    - name: ETCD_COMPACT_BEFORE_FULL
+      value: "true"
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "kvoperator/kv-node:3.7.1"
@@ -274,6 +276,8 @@ spec:
     env:
     - name: DOTNET_EnableDiagnostics
       value: "0"
+    - name: ETCD_COMPACT_BEFORE_FULL
+      value: "true"
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     - name: AWS_ACCESS_KEY_ID
@@ -433,6 +437,8 @@ spec:
       value: /etc/kv/client-tls/tls.crt
     - name: ETCDCTL_KEY
       value: /etc/kv/client-tls/tls.key
+    - name: ETCD_COMPACT_BEFORE_FULL
+      value: "true"
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "kvoperator/kv-node:3.7.1"
@@ -497,6 +503,8 @@ spec:
     env:
     - name: DOTNET_EnableDiagnostics
       value: "0"
+    - name: ETCD_COMPACT_BEFORE_FULL
+      value: "true"
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "kvoperator/kv-node:3.7.1"
@@ -632,6 +640,8 @@ spec:
       value: /etc/kv/client-tls/tls.crt
     - name: ETCDCTL_KEY
       value: /etc/kv/client-tls/tls.key
+    - name: ETCD_COMPACT_BEFORE_FULL
+      value: "true"
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "kvoperator/kv-node:3.7.1"
@@ -802,6 +812,8 @@ spec:
       value: /etc/kv/client-tls/tls.crt
     - name: ETCDCTL_KEY
       value: /etc/kv/client-tls/tls.key
+    - name: ETCD_COMPACT_BEFORE_FULL
+      value: "true"
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "kvoperator/kv-node:3.7.1"

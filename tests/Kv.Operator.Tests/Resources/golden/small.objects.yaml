@@ -188,6 +188,8 @@ spec:
       value: /etc/kv/client-tls/tls.crt
     - name: ETCDCTL_KEY
       value: /etc/kv/client-tls/tls.key
+    - name: ETCD_COMPACT_BEFORE_FULL
+      value: "true"
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "kvoperator/kv-node:3.7.1"
@@ -344,6 +346,8 @@ spec:
       value: /etc/kv/client-tls/tls.crt
     - name: ETCDCTL_KEY
       value: /etc/kv/client-tls/tls.key
+    - name: ETCD_COMPACT_BEFORE_FULL
+      value: "true"
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "kvoperator/kv-node:3.7.1"
@@ -499,6 +503,8 @@ spec:
       value: /etc/kv/client-tls/tls.crt
     - name: ETCDCTL_KEY
       value: /etc/kv/client-tls/tls.key
+    - name: ETCD_COMPACT_BEFORE_FULL
+      value: "true"
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "kvoperator/kv-node:3.7.1"

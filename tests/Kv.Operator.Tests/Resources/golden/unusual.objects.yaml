@@ -200,6 +200,8 @@ spec:
       value: /etc/kv/client-tls/tls.crt
     - name: ETCDCTL_KEY
       value: /etc/kv/client-tls/tls.key
+    - name: ETCD_COMPACT_BEFORE_FULL
+      value: "true"
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "kvoperator/kv-node:3.7.1"
@@ -386,6 +388,8 @@ spec:
       value: /etc/kv/client-tls/tls.crt
     - name: ETCDCTL_KEY
       value: /etc/kv/client-tls/tls.key
+    - name: ETCD_COMPACT_BEFORE_FULL
+      value: "true"
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "kvoperator/kv-node:3.7.1"
@@ -571,6 +575,8 @@ spec:
       value: /etc/kv/client-tls/tls.crt
     - name: ETCDCTL_KEY
       value: /etc/kv/client-tls/tls.key
+    - name: ETCD_COMPACT_BEFORE_FULL
+      value: "true"
     - name: KV_LISTEN_WHEN_READY
       value: "true"
     image: "kvoperator/kv-node:3.7.1"
