@@ -61,6 +61,7 @@ internal sealed class MemberOptions(Func<string, string?> variables)
         return new RestoreOptions
         {
             Root = RootLogin.Read(variables),
+            Archiver = RootLogin.ReadArchiver(variables),
             MinRevision = RestoredRevision.ReadMin(variables),
             MinAuthRevision = RestoredAuthRevision.ReadMin(variables),
             Name = self,

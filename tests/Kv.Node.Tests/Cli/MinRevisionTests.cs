@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Text;
 using System.Text.Json.Nodes;
 using Authpb;
 using Kv.Backup;
@@ -60,6 +61,36 @@ public sealed class MinRevisionTests
             User.Parser.ParseFrom(store.TryGet(StoreBucket.AuthUsers, "rescue"u8, out byte[] row) ? row : []));
         Assert.Equal(["root"], user.Roles);
         Assert.True(BCrypt.Net.BCrypt.Verify("secret", user.Password.ToStringUtf8()));
+    }
+
+    [Theory]
+    [InlineData("archiver", "second", "second")]
+    [InlineData("rescue", "second", "secret")]
+    [InlineData("rescue", "", "secret")]
+    public void A_restore_adds_the_archivers_login_beside_the_root_user(string name, string given, string password)
+    {
+        using TempDirectory folder = Fixture.Unpack("3.7.1-auth");
+        string[] applyLog =
+        [
+            "data", "detach", $"--data-dir={folder["m1.etcd"]}", "--name=copy", "--initial-cluster-token=first",
+            "--initial-advertise-peer-urls=http://localhost:2380",
+        ];
+        Assert.Equal(0, Run(applyLog).Exit);
+        (_variables["KV_RESTORE_ROOT_USER"], _variables["KV_RESTORE_ROOT_PASSWORD"]) = ("rescue", "secret");
+        (_variables["KV_RESTORE_ARCHIVER_USER"], _variables["KV_RESTORE_ARCHIVER_PASSWORD"]) = (name, given);
+        string file = folder["m1.etcd/member/snap/db"];
+
+        Assert.Equal(0, Run("snapshot", "restore", file, $"--data-dir={folder["d"]}", "--skip-hash-check").Exit);
+
+        Assert.True(IsRootWith("rescue", "secret") && IsRootWith(name, password));
+
+        bool IsRootWith(string each, string secret)
+        {
+            byte[] key = Encoding.UTF8.GetBytes(each);
+            User user = StoreSnapshot.Read(new RealDisk(), folder["d/member/snap/db"], store =>
+                User.Parser.ParseFrom(store.TryGet(StoreBucket.AuthUsers, key, out byte[] row) ? row : []));
+            return user.Roles is ["root"] && BCrypt.Net.BCrypt.Verify(secret, user.Password.ToStringUtf8());
+        }
     }
 
     [Theory]

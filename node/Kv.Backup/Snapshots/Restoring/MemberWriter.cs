@@ -62,6 +62,7 @@ internal sealed class MemberWriter(IDisk disk, RestoreOptions options, MemberSta
         meta.Put(ConfStates.Key, ConfStates.ToJson(Conf));
         if (options.RevisionAfter(RestoredRevision.Read(pages)) is { } revision)
             RestoredRevision.Raise(write, revision);
+        options.Archiver?.AddTo(pages, write, ClusterId);
         options.Root?.AddTo(pages, write, ClusterId);
         RestoredAuthRevision.Raise(pages, write, options.MinAuthRevision);
         write.Commit();

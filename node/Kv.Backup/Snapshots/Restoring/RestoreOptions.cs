@@ -37,6 +37,9 @@ public sealed record RestoreOptions
 
     public RootLogin? Root { get; init; }
 
+    /// <summary>A second root user. If both have the same name, <see cref="Root"/> decides the password.</summary>
+    public RootLogin? Archiver { get; init; }
+
     /// <summary>Whether the new cluster starts under the seal <see cref="Seals.OfPromotion"/>.</summary>
     public bool StartsSealed { get; init; }
 

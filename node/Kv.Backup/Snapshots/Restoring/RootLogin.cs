@@ -14,15 +14,25 @@ public sealed record RootLogin(string Name, string Password)
 {
     private const string UserVariable = "KV_RESTORE_ROOT_USER";
     private const string PasswordVariable = "KV_RESTORE_ROOT_PASSWORD";
+    private const string ArchiverUserVariable = "KV_RESTORE_ARCHIVER_USER";
+    private const string ArchiverPasswordVariable = "KV_RESTORE_ARCHIVER_PASSWORD";
 
     /// <returns>Null if neither variable is set.</returns>
     public static RootLogin? Read(Func<string, string?> variable) =>
-        (variable(UserVariable)?.TrimEnd('\r', '\n'), variable(PasswordVariable)?.TrimEnd('\r', '\n')) switch
+        (Trim(variable(UserVariable)), Trim(variable(PasswordVariable))) switch
         {
             (null or "", null or "") => null,
             ({ Length: > 0 } name, { Length: > 0 } password) => new RootLogin(name, password),
             _ => throw new CommandFailedException($"set both {UserVariable} and {PasswordVariable}, or neither"),
         };
+
+    /// <summary>Reads the login that the operator passes for a promoted cluster's archiver. An incomplete login must
+    /// not stop a promotion, so the result is then null.</summary>
+    public static RootLogin? ReadArchiver(Func<string, string?> variable) =>
+        (Trim(variable(ArchiverUserVariable)), Trim(variable(ArchiverPasswordVariable)))
+            is ({ Length: > 0 } name, { Length: > 0 } password)
+            ? new RootLogin(name, password)
+            : null;
 
     /// <summary>Does nothing if authentication is off. Every member of the new cluster stores the same bytes.</summary>
     public void AddTo(PageFile pages, WriteTransaction write, ulong clusterId)
@@ -52,4 +62,6 @@ public sealed record RootLogin(string Name, string Password)
         write.CreateBucketIfMissing("authUsers"u8).Put(name, user.ToByteArray());
         write.CreateBucketIfMissing("auth"u8).Put("authRevision"u8, revision);
     }
+
+    private static string? Trim(string? value) => value?.TrimEnd('\r', '\n');
 }

@@ -93,7 +93,10 @@ public static class VolumePreparation
         V1Container container = Add(pod, PromoteContainer, [.. command]);
         V1EnvVar[] switchoverVariables = PromotionVariables(layout, isPlanned: recovery.Seal is not null);
         V1EnvVar[] revisionFloor = RevisionFloorVariables(recovery.NewRevision);
-        container.Env = [.. container.Env!, .. RootLogin(layout), .. revisionFloor, .. switchoverVariables];
+        container.Env =
+        [
+            .. container.Env!, .. RootLogin(layout), .. ArchiverLogin(layout), .. revisionFloor, .. switchoverVariables,
+        ];
         PlaceLog(pod);
     }
 
@@ -231,6 +234,14 @@ public static class VolumePreparation
     private static V1EnvVar[] RootLogin(ClusterLayout layout) =>
         layout.IsAuthManaged && LoginSecret.OfOperator(layout) is { } login
             ? login.Variables("KV_RESTORE_ROOT_USER", "KV_RESTORE_ROOT_PASSWORD", isOptional: false)
+            : [];
+
+    /// <summary>Returns the variables with which a promotion writes the archiver's login into the data, which has the
+    /// source's password for that user. The archive must begin under the seal, when no password can be changed.
+    /// </summary>
+    private static V1EnvVar[] ArchiverLogin(ClusterLayout layout) =>
+        layout is { IsAuthManaged: true, ArchiveDestination: not null } && LoginSecret.OfJobs(layout) is { } login
+            ? login.Variables("KV_RESTORE_ARCHIVER_USER", "KV_RESTORE_ARCHIVER_PASSWORD", isOptional: true)
             : [];
 
     /// <summary>Returns the settings with which a promotion starts the first member: writes stay blocked at first, and
