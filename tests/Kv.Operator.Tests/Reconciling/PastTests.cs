@@ -102,6 +102,23 @@ public sealed class PastTests
         await world.SettleAsync();
     }
 
+    [Theory]
+    [InlineData("mirror/kv-node:10.6.0", true)]
+    [InlineData("mirror/kv-node:3.7.1", true)]
+    [InlineData("mirror/kv-node:3.7.1", false)]
+    public async Task The_operators_image_reads_the_archive_if_the_clusters_cannot(string image, bool isOld)
+    {
+        using Harness world = await WaitingAsync(SimulatedFolders.WithEarlierLife, world =>
+        {
+            world.Change(cluster => cluster.Spec.Image = image);
+            world.Folders.OldImage = isOld ? image : null;
+        });
+
+        MustWait(world, "EarlierLife", "revision 41");
+        Assert.Equal(isOld, world.Folders.Ran[^1].Spec.Template.Spec.Containers[0].Image != image);
+        Assert.DoesNotContain(world.Reasons, each => each.Reason == "BackupsUnreadable");
+    }
+
     [Fact]
     public async Task A_missing_Secret_is_named_and_its_creation_is_noticed()
     {

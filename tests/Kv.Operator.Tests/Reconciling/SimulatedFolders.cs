@@ -21,6 +21,9 @@ public sealed class SimulatedFolders(MemoryApi api)
     /// <summary>If set, Jobs do not end.</summary>
     public bool AreSlow { get; set; }
 
+    /// <summary>An image that lacks <c>archive inspect</c>, and prints its usage text instead.</summary>
+    public string? OldImage { get; set; }
+
     /// <summary>Every Job that has run.</summary>
     public List<V1Job> Ran { get; } = [];
 
@@ -42,6 +45,8 @@ public sealed class SimulatedFolders(MemoryApi api)
                 ExitCode = fails ? 1 : 0,
                 Message = fails ? $$"""{"error":"{{result}}","reason":"Other"}""" : result,
             };
+            if (args[0] == "archive" && job.Spec.Template.Spec.Containers[0].Image == OldImage)
+                (ended.ExitCode, ended.Message) = (1, "Unrecognized command or argument 'inspect'.");
             api.Add(new V1Pod
             {
                 Metadata = new V1ObjectMeta

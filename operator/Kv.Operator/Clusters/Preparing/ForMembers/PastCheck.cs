@@ -22,6 +22,10 @@ public sealed class PastCheck
     /// <summary>Maps the name of each Job, which is a hash of its settings, to its last result.</summary>
     private Dictionary<string, Reading> _readings = [];
 
+    /// <summary>The cluster's image, if its tag names no release, and it has failed to read the archive as an earlier
+    /// release does.</summary>
+    private string? _oldImage;
+
     /// <returns>The observed state, with what is known about the past if the plan needs that.</returns>
     public async Task<ObservedCluster> AdvanceAsync(
         IKubernetesClient client,
@@ -47,13 +51,15 @@ public sealed class PastCheck
         List<FolderOutcome?> outcomes = [];
         foreach (PastFolder folder in folders.All)
         {
-            V1Job job = await folder.BuildJobAsync(client, token);
+            V1Job job = await folder.BuildJobAsync(client, _oldImage, token);
             Reading reading = _readings.GetValueOrDefault(job.Name()) ?? new Reading(observed.Now);
             if (reading.IsDue(observed.Now))
             {
                 FolderOutcome outcome = await jobs.RunAsync(folder.Folder, job, token);
                 if (outcome is { Job: { } ended } and ({ Output: not null } or { Failure: not null }))
                     await client.DeleteAsync(ended, "Background", token);
+                if (!folder.HasSnapshots && TryNoteOldImage(outcome, layout.Images))
+                    outcome = new FolderOutcome();
                 reading = reading.After(outcome, observed.Now);
             }
 
@@ -64,6 +70,16 @@ public sealed class PastCheck
         _readings = current;
         bool isLate = current.Values.All(each => observed.Now - each.Since >= context.Desired.Times.MarkWait);
         return observed with { Past = folders.Judge(outcomes, isLate) with { IsAwaited = true } };
+    }
+
+    /// <returns>Whether the next Job gets the operator's image instead, so that this failure does not count.</returns>
+    private bool TryNoteOldImage(FolderOutcome outcome, ImageRules images)
+    {
+        string? image = outcome.Job?.Spec.Template.Spec.Containers[0].Image;
+        if (outcome.Failure?.Reason != FolderOutcome.ImageTooOld || image == images.Default)
+            return false;
+        _oldImage = images.ForJobs;
+        return true;
     }
 
     /// <param name="Since">When the folder was first to be read with these settings.</param>

@@ -150,11 +150,13 @@ internal sealed record PastFolder(BackupFolder Folder)
 
     /// <summary>Builds the Job that reads the folder. Its name changes with its settings and credentials, so that a
     /// correction takes effect at once.</summary>
-    public async Task<V1Job> BuildJobAsync(IKubernetesClient client, CancellationToken token)
+    /// <param name="oldImage">An image that has turned out to lack the command for archives; null for none.</param>
+    public async Task<V1Job> BuildJobAsync(IKubernetesClient client, string? oldImage, CancellationToken token)
     {
         // The command for archives is new in release 11, and reads the archives of all releases.
         ImageRules images = Folder.Layout.Images;
-        string image = Releases.OfImage(images.ForJobs)?.Major < 11 ? images.Default : images.ForJobs;
+        bool isOld = images.ForJobs == oldImage || Releases.OfImage(images.ForJobs)?.Major < 11;
+        string image = isOld ? images.Default : images.ForJobs;
         DestinationState state = await DestinationState.ReadAsync(client, Folder, token);
         string name = $"past-{ShortHash.Of($"{Folder.Layout.Uid} {Url} {state.Hash} {image}")}"[..12];
         if (HasSnapshots)
