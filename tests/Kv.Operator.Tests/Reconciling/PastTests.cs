@@ -1,5 +1,6 @@
 using k8s.Models;
 using Kv.Kubernetes.Json;
+using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Archives;
 using Kv.Operator.Resources.MemberPods;
@@ -268,6 +269,55 @@ public sealed class PastTests
 
         Assert.Empty(world.Api.All<V1Pod>());
         Assert.Contains("The Secret admin does not exist", world.Cluster!.Status.Message, Ordinal);
+    }
+
+    [Fact]
+    public async Task A_restore_does_not_wait_for_the_login_of_the_Jobs()
+    {
+        using Harness world = await WaitingAsync("{}", world => world.Auth = new SimulatedAuth(world));
+        await world.SettleAsync();
+        world.Change(cluster => cluster.Spec.Auth!.SnapshotSecretName = "missing");
+
+        await RestoreAsync(world);
+
+        Assert.Equal(RestorePhase.Done, world.Restores["back"].Status.Phase);
+    }
+
+    [Fact]
+    public async Task The_offered_restore_gives_root_the_password_of_the_new_Secret()
+    {
+        using Harness world = await WaitingAsync(
+            SimulatedFolders.WithEarlierLife, world => world.Auth = new SimulatedAuth(world));
+        world.Auth!.AddUser("root", "of the lost cluster");
+
+        await RestoreAsync(world);
+
+        V1Secret login = world.Api.All<V1Secret>().Single(each => each.Name() == "demo-root-login");
+        Assert.Equal(login.Text("password"), world.Auth.PasswordOf("root"));
+        Assert.Equal($"{world.Cluster!.Status.ClusterId} Applied", login.GetAnnotation(Names.RootLogin));
+    }
+
+    [Fact]
+    public async Task Root_keeps_its_password_from_another_clusters_backup()
+    {
+        using Harness world = await WaitingAsync("{}", world =>
+        {
+            world.Auth = new SimulatedAuth(world);
+            world.Auth.AddUser("root", "old");
+            world.Change(cluster => cluster.Spec.Bootstrap = FromArchiveOf("other"));
+        });
+
+        await world.SettleAsync();
+
+        Assert.Equal("old", world.Auth!.PasswordOf("root"));
+    }
+
+    private static async Task RestoreAsync(Harness world)
+    {
+        world.Restores.Ask("back", new RestoreOrigin { Archive = new ArchiveOrigin() });
+        await world.Restores.UntilAsync("back", RestorePhase.AwaitingConfirmation);
+        world.Restores.Confirm("back");
+        await world.RunAsync(minutes: 3);
     }
 
     private static BootstrapSpec FromArchiveOf(string cluster) => new()

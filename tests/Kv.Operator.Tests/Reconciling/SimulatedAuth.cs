@@ -49,6 +49,10 @@ internal sealed class SimulatedAuth : CallInvoker, IMemberCalls
 
     public bool Has(string user) => _users.ContainsKey(user);
 
+    /// <summary>Adds a user that the store's initial data has.</summary>
+    public void AddUser(string user, string password) =>
+        Apply(new AuthUserAddRequest { Name = user, Password = password });
+
     /// <summary>Changes a password as another client would.</summary>
     public void SetPassword(string user, string password) =>
         Apply(new AuthUserChangePasswordRequest { Name = user, Password = password });
@@ -76,6 +80,9 @@ internal sealed class SimulatedAuth : CallInvoker, IMemberCalls
             _roles.Clear();
             (_users["root"], _discards, _revision) = (("old", ["root"]), _world.Members.Discards, 1);
         }
+
+        if (_users.Count == 0 && FindInitialRootPassword() is { } password)
+            _users["root"] = (password, ["root"]);
 
         try
         {
@@ -112,6 +119,14 @@ internal sealed class SimulatedAuth : CallInvoker, IMemberCalls
 
     public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method, string? host, CallOptions options) => throw new NotSupportedException();
+
+    /// <summary>Returns the password with which the first member has created root; null if it has not.</summary>
+    private string? FindInitialRootPassword()
+    {
+        V1SecretKeySelector? source = _world.Api.All<V1Pod>().SelectMany(pod => pod.Spec?.Containers[0].Env ?? [])
+            .FirstOrDefault(each => each.Name == "KV_INITIAL_ROOT_PASSWORD")?.ValueFrom.SecretKeyRef;
+        return _world.Api.All<V1Secret>().FirstOrDefault(each => each.Name() == source?.Name)?.Text(source!.Key);
+    }
 
     /// <summary>Null for a request that changes something.</summary>
     private object? Answer(object request) => request switch

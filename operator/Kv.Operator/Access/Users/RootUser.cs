@@ -16,6 +16,14 @@ internal sealed class RootUser(IKubernetesClient client, ClusterLayout layout, K
     private const string Applied = nameof(Applied);
     private const string Missing = nameof(Missing);
 
+    /// <summary>Takes the place of the cluster's ID in a note that was written before the cluster had one.</summary>
+    private const string Unformed = "new";
+
+    /// <summary>Notes that the Secret decides root's password in the cluster that is about to form. Its first member
+    /// creates root, whose password would otherwise pass for one that was set by hand.</summary>
+    public static Task NoteBeforeFormingAsync(IKubernetesClient client, V1Secret secret, CancellationToken token) =>
+        NoteAsync(client, secret, $"{Unformed} {Applied}", token);
+
     /// <param name="isEnabled">Whether authentication is on, without which no password can be tested.</param>
     public async Task KeepAsync(
         AuthStoreClient store, OwnUsers own, AuthMemory memory, bool isEnabled, CancellationToken token)
@@ -52,33 +60,34 @@ internal sealed class RootUser(IKubernetesClient client, ClusterLayout layout, K
         }
 
         await OwnUsers.MakeRootAsync(store, OwnUsers.Root);
-        await NoteInSecretAsync(secret, token);
+        if (secret is not null)
+            await NoteAsync(client, secret, $"{layout.Cluster.Status.ClusterId} {status.RootLogin}", token);
         memory.RootLogin = (fingerprint, status.RootLogin);
     }
 
-    /// <summary>A note counts only for the cluster ID with which it was written. A promoted standby has another ID, and
-    /// its copy of the Secret may be older than root's password.</summary>
-    private string? NotedIn(V1Secret? secret) =>
-        secret?.GetAnnotation(Names.RootLogin)?.Split(' ') is [var id, var value] &&
-        id == layout.Cluster.Status.ClusterId
-            ? value
-            : null;
-
     /// <summary>Copies status.auth.rootLogin to the Secret, which outlasts the status and the KvCluster. A resumed
     /// cluster would otherwise take root's password for one that was set by hand.</summary>
-    private async Task NoteInSecretAsync(V1Secret? secret, CancellationToken token)
+    private static async Task NoteAsync(IKubernetesClient client, V1Secret secret, string note, CancellationToken token)
     {
-        if (secret is null || NotedIn(secret) == status.RootLogin)
+        if (secret.GetAnnotation(Names.RootLogin) == note)
             return;
         V1Secret changed = KubernetesJson.Clone(secret);
-        changed.SetAnnotation(Names.RootLogin, $"{layout.Cluster.Status.ClusterId} {status.RootLogin}");
+        changed.SetAnnotation(Names.RootLogin, note);
         try
         {
             await client.PatchAsync(secret, changed, token);
         }
         catch (KubernetesException exception) when (exception.IsRefusal)
         {
-            // A policy that protects the Secret must not stop the work on the users, and the status has the value too.
+            // A policy that protects the Secret must stop neither the first member nor the work on the users.
         }
     }
+
+    /// <summary>A note counts only for the cluster ID with which it was written. A promoted standby has another ID, and
+    /// its copy of the Secret may be older than root's password.</summary>
+    private string? NotedIn(V1Secret? secret) =>
+        secret?.GetAnnotation(Names.RootLogin)?.Split(' ') is [var id, var value] &&
+        (id == layout.Cluster.Status.ClusterId || id == Unformed)
+            ? value
+            : null;
 }

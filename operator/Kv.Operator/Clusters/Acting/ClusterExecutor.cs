@@ -239,7 +239,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         TokenReset.AddTo(pod, layout, observation.Observed.Record.Recovery, observation.Observed.Now);
         OpeningVariables.AddPendingSeal(pod, layout.Cluster.Status);
         if (OpeningVariables.EnablesAuth(layout, create.Start, observation.Observed.Record.Recovery))
-            await OpeningVariables.AddAuthAsync(client, pod, layout, cancellationToken);
+            await OpeningVariables.AddAuthAsync(client, pod, layout, observation.Observed, cancellationToken);
         if (RevocationMount.Fits(pod))
         {
             var register = new RegisterSecret(client, layout);

@@ -1,6 +1,7 @@
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Access.Credentials;
+using Kv.Operator.Access.Users;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
@@ -25,18 +26,24 @@ internal static class OpeningVariables
     /// <summary>Lets the member create the operator's user and root, and turn authentication on. The Secrets are
     /// optional, because the member needs them only once, and must restart without them.</summary>
     public static async Task AddAuthAsync(
-        IKubernetesClient client, V1Pod pod, ClusterLayout layout, CancellationToken token)
+        IKubernetesClient client, V1Pod pod, ClusterLayout layout, ObservedCluster observed, CancellationToken token)
     {
         await GeneratedLogins.CreateAsync(client, layout, token);
         LoginSecret own = LoginSecret.OfOperator(layout)!;
-        string user = await ReadUserAsync(own);
+        V1Secret? ownSecret = await GetAsync(own);
+        string user = own.Read(ownSecret)?.User ?? throw new BlockedException(
+            BlockReason.ForeignObject,
+            $"The cluster does not start without authentication. {own.ProblemOf(ownSecret)}");
 
-        // If the operator or its Jobs log in as root, their own Secret decides root's password.
+        // If the operator or its Jobs log in as root, their own Secret decides root's password. The member can do
+        // without the Jobs' Secret, so a problem with that must not hold up a restore.
         LoginSecret root = user == Root ? own : LoginSecret.OfJobs(layout)!;
-        if (root.IsGenerated || await ReadUserAsync(root) != Root)
+        if (root.IsGenerated || root.Read(await GetAsync(root))?.User != Root)
         {
             root = new LoginSecret(GeneratedLogins.RootSecret(layout));
-            await GeneratedLogins.CreateAsync(client, layout, root.Name, Root, token);
+            V1Secret secret = await GeneratedLogins.CreateAsync(client, layout, root.Name, Root, token);
+            if (BeginsWithOwnRoot(layout, observed))
+                await RootUser.NoteBeforeFormingAsync(client, secret, token);
         }
 
         Add(
@@ -47,13 +54,7 @@ internal static class OpeningVariables
                 root.Variables("", "KV_INITIAL_ROOT_PASSWORD", isOptional: true)[1],
             ]);
 
-        async Task<string> ReadUserAsync(LoginSecret login)
-        {
-            V1Secret? secret = await client.GetAsync<V1Secret>(login.Name, layout.Namespace, token);
-            return login.Read(secret)?.User ?? throw new BlockedException(
-                BlockReason.ForeignObject,
-                $"The cluster does not start without authentication. {login.ProblemOf(secret)}");
-        }
+        Task<V1Secret?> GetAsync(LoginSecret login) => client.GetAsync<V1Secret>(login.Name, layout.Namespace, token);
     }
 
     /// <summary>Lets the member seal a cluster that a standby has replaced, if the operator has not done so yet.
@@ -63,6 +64,15 @@ internal static class OpeningVariables
         if (status is { Archive.ReplacedBy: not null, Seal: { Step: SealStep.Sealing, Id: { } id } })
             Add(pod, [new V1EnvVar { Name = Seal, Value = id }]);
     }
+
+    /// <summary>Whether the cluster begins empty, or from the backup that a KvRestore has chosen in place of an empty
+    /// start. Data from spec.bootstrap or from other volumes may have a root that keeps its password.</summary>
+    private static bool BeginsWithOwnRoot(ClusterLayout layout, ObservedCluster observed) => observed.Record switch
+    {
+        { ClusterId: not 0 } => false,
+        { Recovery: { } recovery } => recovery.Source is RecoverySource.Archive or RecoverySource.Snapshot,
+        _ => layout.Spec.Bootstrap is null && !observed.Volumes.Any(volume => volume.IsChosenCopy),
+    };
 
     private static void Add(V1Pod pod, V1EnvVar[] variables)
     {
