@@ -35,7 +35,7 @@ internal sealed class SiteStorm : IAsyncDisposable
             Options = options => (encrypts ? SigningKey.AddTo(options) : options) with
             {
                 KeepFor = keepFor ?? options.KeepFor,
-                BaseInterval = keepFor / 2 ?? options.BaseInterval,
+                BaseInterval = (keepFor / 2) ?? options.BaseInterval,
             },
         };
         _checks = new SiteStormChecks(_group, _ledger, _random);
