@@ -29,8 +29,8 @@ internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceTex
         new(
             Reasons.EarlierLife,
             $"A new cluster starts no member, because its backups have the data or the mark of an earlier cluster.",
-            $"Run the command in the message that fits what you want. See " +
-            $"{Link("After a reinstall", "backup/archive.md#after-a-reinstall")}."),
+            $"Choose one of the ways that the message offers. See " +
+            $"{Link("the manual's section \"After a reinstall\"", "backup/archive.md#after-a-reinstall")}."),
         new(
             Reasons.BackupsUnreadable,
             $"A new cluster starts no member, because it cannot read its backup folders to see whether it is new.",

@@ -149,7 +149,7 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
             screen.Fact("Restorable", "nothing until it is promoted");
         else if (cluster.Spec.At(SpecField.Archive) is null)
             screen.Fact("Restorable", "only snapshots; spec.archive is not set");
-        else
+        else if (cluster.Id != "")
             screen.Fact("Restorable", "not reported yet");
         foreach (JsonNode timeline in cluster.Status.Items(StatusField.ArchiveEarlierTimelines).Reverse())
             screen.Fact("", WindowOf(timeline));

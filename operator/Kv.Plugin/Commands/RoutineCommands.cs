@@ -158,8 +158,10 @@ internal static class RoutineCommands
             await run.Change.AnnotateAsync(Names.HibernateWithoutSnapshot, null);
         await run.Change.PatchAsync(JsonPaths.Nest(ClusterField.Hibernated, null));
         ClusterView woken = await run.Change.FollowAsync(each => each.IsObserved && (each.IsUp || each.IsOutOfService));
-        if (woken.IsAsleep && woken.IsSealed && woken.Status.At(StatusField.ArchiveReplacedBy) is not null)
-            throw new PluginException(woken.HibernationNotice);
+
+        // A cluster that has only now found the mark is about to seal itself and stop.
+        if ((woken.IsSealed || !cluster.IsReplaced) && woken.Status.At(StatusField.ArchiveReplacedBy) is not null)
+            throw new PluginException($"{run.Name} is out of service: a standby has replaced it. Use that site.");
         if (woken.IsUp)
             run.Screen.Line($"{run.Name} is ready.", Tone.Good);
         else

@@ -57,6 +57,17 @@ public sealed class StandbyCommandTests(ApiServerFixture api) : IClassFixture<Ap
     }
 
     [Fact]
+    public async Task Waking_a_source_fails_once_it_has_found_its_mark()
+    {
+        await SetStatusAsync(_east, """
+            "hibernation": { "step": "Waking" }, "seal": { "id": "0123abcd", "step": "Sealing" },
+            "archive": { "replaced": true, "replacedBy": "b2" }
+            """);
+
+        Assert.Contains("a standby has replaced it", await Plugin.ExpectAsync(1, "", "wake", "demo"), Ordinal);
+    }
+
+    [Fact]
     public async Task A_standby_is_printed_without_secrets_and_then_created_with_them()
     {
         string printed = await Plugin.RunAsync([.. Command, "--bucket=west", "--print"]);

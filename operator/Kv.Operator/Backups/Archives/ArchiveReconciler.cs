@@ -436,7 +436,7 @@ public sealed class ArchiveReconciler(
                 "The archiver is catching up, or is waiting for a member or the destination to answer. If this " +
                 "lasts, read the log of the archiver's pod."),
             { UpkeepProblem: { } cause } =>
-                Assessment.False("UpkeepFailing", $"The log is archived, but snapshots or retention fail: {cause}"),
+                Assessment.False("UpkeepFailing", $"The archive's snapshots or its retention fail: {cause}"),
             { Problem: { } cause } => Assessment.True(Reasons.Archiving, $"{Restorable} The archiver reports: {cause}"),
             _ => Assessment.True(Reasons.Archiving, Restorable),
         };
