@@ -82,7 +82,7 @@ internal sealed class SimulatedAuth : CallInvoker, IMemberCalls
         }
 
         if (_users.Count == 0 && FindInitialRootPassword() is { } password)
-            _users["root"] = (password, ["root"]);
+            (_users["root"], _world.Members.NeedsLogin) = ((password, ["root"]), true);
 
         try
         {

@@ -58,10 +58,15 @@ internal static class GeneratedLogins
     /// <summary>Creates a Secret with the user's name and a new random password, unless the Secret exists.</summary>
     /// <returns>The new Secret, or the existing Secret unchanged.</returns>
     /// <exception cref="BlockedException">A Secret with this name exists and belongs to a KvUser.</exception>
+    public static Task<V1Secret> CreateAsync(
+        IKubernetesClient client, ClusterLayout layout, string name, string user, CancellationToken token) =>
+        CreateAsync(client, layout.OwnedMetadata(name), user, token);
+
+    /// <summary>Creates such a Secret with the given metadata.</summary>
     public static async Task<V1Secret> CreateAsync(
-        IKubernetesClient client, ClusterLayout layout, string name, string user, CancellationToken cancellationToken)
+        IKubernetesClient client, V1ObjectMeta metadata, string user, CancellationToken token)
     {
-        V1Secret? existing = await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken);
+        V1Secret? existing = await client.GetAsync<V1Secret>(metadata.Name, metadata.NamespaceProperty, token);
         UserSecretGuard.Refuse(existing);
         if (existing is not null)
             return existing;
@@ -70,7 +75,6 @@ internal static class GeneratedLogins
             [AuthSpec.DefaultUsernameKey] = Encoding.UTF8.GetBytes(user),
             [AuthSpec.DefaultPasswordKey] = Encoding.UTF8.GetBytes(NewPassword()),
         };
-        return await client.CreateAsync(
-            new V1Secret { Metadata = layout.OwnedMetadata(name), Type = "Opaque", Data = data }, cancellationToken);
+        return await client.CreateAsync(new V1Secret { Metadata = metadata, Type = "Opaque", Data = data }, token);
     }
 }

@@ -1,7 +1,6 @@
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Access.Credentials;
-using Kv.Operator.Access.Users;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
@@ -41,9 +40,7 @@ internal static class OpeningVariables
         if (root.IsGenerated || root.Read(await GetAsync(root))?.User != Root)
         {
             root = new LoginSecret(GeneratedLogins.RootSecret(layout));
-            V1Secret secret = await GeneratedLogins.CreateAsync(client, layout, root.Name, Root, token);
-            if (BeginsWithOwnRoot(layout, observed))
-                await RootUser.NoteBeforeFormingAsync(client, secret, token);
+            await RootNote.PrepareSecretAsync(client, layout, BeginsWithOwnRoot(layout, observed), token);
         }
 
         Add(
