@@ -3807,7 +3807,7 @@ spec:
         - message: "spec.bootstrap.fromSnapshot cannot be changed: the cluster has already formed"
           rule: "!has(oldSelf.status) || !(has(oldSelf.status.clusterId) || has(oldSelf.status.recovery)) || !has(oldSelf.spec) || !has(oldSelf.spec.bootstrap) || !has(oldSelf.spec.bootstrap.fromSnapshot) || !has(self.spec) || !has(self.spec.bootstrap) || !has(self.spec.bootstrap.fromSnapshot) || self.spec.bootstrap.fromSnapshot == oldSelf.spec.bootstrap.fromSnapshot"
         - message: spec.bootstrap cannot be added to or removed from a cluster unless it has formed from a snapshot
-          rule: "(has(self.spec) && has(self.spec.bootstrap) && has(self.spec.bootstrap.fromSnapshot)) == (has(oldSelf.spec) && has(oldSelf.spec.bootstrap) && has(oldSelf.spec.bootstrap.fromSnapshot)) || (has(oldSelf.status) && has(oldSelf.status.restoredFrom))"
+          rule: "(has(self.spec) && has(self.spec.bootstrap) && has(self.spec.bootstrap.fromSnapshot)) == (has(oldSelf.spec) && has(oldSelf.spec.bootstrap) && has(oldSelf.spec.bootstrap.fromSnapshot)) || (has(oldSelf.status) && (has(oldSelf.status.restoredFrom) || (has(oldSelf.status.problems) && oldSelf.status.problems.exists(p, has(p.reason) && p.reason in ['EarlierLife', 'BackupsUnreadable']))))"
         - message: spec.bootstrap cannot be added to or removed from a cluster unless it has finished adopting etcd
           rule: "(has(self.spec) && has(self.spec.bootstrap) && has(self.spec.bootstrap.fromEtcd)) == (has(oldSelf.spec) && has(oldSelf.spec.bootstrap) && has(oldSelf.spec.bootstrap.fromEtcd)) || (has(oldSelf.status) && has(oldSelf.status.adoption) && has(oldSelf.status.adoption.adoptedAt))"
         - message: "spec.standby cannot be removed from a standby: promote it with a KvRestore"

@@ -46,7 +46,9 @@ namespace Kv.Operator.Api;
 [ValidationRule(
     "(has(self.spec) && has(self.spec.bootstrap) && has(self.spec.bootstrap.fromSnapshot)) == " +
     "(has(oldSelf.spec) && has(oldSelf.spec.bootstrap) && has(oldSelf.spec.bootstrap.fromSnapshot)) || " +
-    "(has(oldSelf.status) && has(oldSelf.status.restoredFrom))",
+    "(has(oldSelf.status) && (has(oldSelf.status.restoredFrom) || (has(oldSelf.status.problems) && " +
+    $"oldSelf.status.problems.exists(p, has(p.reason) && p.reason in ['{Reasons.EarlierLife}', " +
+    $"'{Reasons.BackupsUnreadable}']))))",
     "spec.bootstrap cannot be added to or removed from a cluster unless it has formed from a snapshot")]
 [ValidationRule(
     "(has(self.spec) && has(self.spec.bootstrap) && has(self.spec.bootstrap.fromEtcd)) == " +

@@ -84,6 +84,22 @@ public sealed class BootstrapChangeTests(ApiServerFixture server) : IClassFixtur
         Assert.NotNull((await SetAsync(bootstrap))["spec"]!["bootstrap"]);
     }
 
+    [Theory]
+    [InlineData("EarlierLife", true)]
+    [InlineData("BackupsUnreadable", true)]
+    [InlineData("Unschedulable", false)]
+    public async Task Only_a_cluster_that_waits_for_a_choice_accepts_a_first_snapshot(string reason, bool isAccepted)
+    {
+        string path = await CreateAsync("null");
+        await server.Client.MergeAsync(
+            $"{path}/status", JsonFields.ParseObject($$"""{ "status": { "problems": [{"reason":"{{reason}}"}] } }"""));
+
+        Exception? refusal = await Record.ExceptionAsync(() => server.Client.MergeAsync(
+            path, JsonFields.ParseObject($$"""{ "spec": { "bootstrap": {{Named}} } }""")));
+
+        Assert.Equal(isAccepted, refusal is null);
+    }
+
     [Fact]
     public async Task A_cluster_that_has_not_formed_accepts_another_snapshot()
     {

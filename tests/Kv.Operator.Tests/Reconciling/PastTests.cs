@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Access.Credentials;
@@ -156,8 +157,7 @@ public sealed class PastTests
         Patch(world, world.Cluster!.Status.Message!.Split('\'')[1]);
         await world.SettleAsync();
 
-        V1Container restore = world.Api.All<V1Pod>().Single(pod => pod.Name() == "demo-0").Spec.InitContainers[0];
-        Assert.Contains($"--newest-in=s3://{bucket}/default/demo/", restore.Args);
+        Assert.Contains($"--newest-in=s3://{bucket}/default/demo/", RestoreArguments(world));
     }
 
     [Theory]
@@ -181,15 +181,34 @@ public sealed class PastTests
         Assert.Equal(choice != "nothing", world.Members.Serves());
     }
 
-    [Fact]
-    public async Task A_mark_does_not_concern_the_data_of_another_site()
+    [Theory]
+    [InlineData(SimulatedFolders.WithEarlierLife)]
+    [InlineData(Marked)]
+    [InlineData("no such bucket")]
+    public async Task An_import_beside_the_own_backups_waits_until_a_person_confirms_it(string archive)
     {
         using Harness world = await WaitingAsync(
-            Marked, world => world.Change(cluster => cluster.Spec.Bootstrap = FromArchiveOf("other")));
+            archive, world => world.Change(cluster => cluster.Spec.Bootstrap = FromArchiveOf("other")));
+        MustWait(world, archive[0] == '{' ? "EarlierLife" : "BackupsUnreadable", "To start from spec.bootstrap");
 
+        Patch(world, world.Cluster!.Status.Message!.Split('\'')[^2]);
         await world.SettleAsync();
 
-        Assert.Empty(world.Folders.Ran);
+        Assert.Contains(RestoreArguments(world), each => each.Contains("/other.archive", Ordinal));
+    }
+
+    [Fact]
+    public async Task The_offered_restore_takes_the_place_of_an_import()
+    {
+        using Harness world = await WaitingAsync(
+            SimulatedFolders.WithEarlierLife,
+            world => world.Change(cluster => cluster.Spec.Bootstrap = FromArchiveOf("other")));
+
+        await RestoreAsync(world);
+
+        Assert.Equal(RestorePhase.Done, world.Restores["back"].Status.Phase);
+        Assert.True(world.Members.Revision > SimulatedRestores.SourceRevision);
+        Assert.DoesNotContain("other.archive", KubernetesJson.Serialize(world.Api.All<V1Pod>()), Ordinal);
     }
 
     [Fact]
@@ -310,6 +329,39 @@ public sealed class PastTests
         await world.SettleAsync();
 
         Assert.Equal("old", world.Auth!.PasswordOf("root"));
+        Assert.DoesNotContain(world.Api.All<V1Secret>(), each => each.Name() == "demo-root-login");
+    }
+
+    [Fact]
+    public async Task Root_keeps_a_password_without_a_Secret_through_a_restore()
+    {
+        using Harness world = await WaitingAsync("{}", world =>
+        {
+            world.Auth = new SimulatedAuth(world);
+            world.Auth.AddUser("root", "old");
+            world.Change(cluster => cluster.Spec.Bootstrap = FromArchiveOf("other"));
+        });
+        await world.SettleAsync();
+
+        await RestoreAsync(world);
+
+        Assert.Equal(RestorePhase.Done, world.Restores["back"].Status.Phase);
+        Assert.Equal("old", world.Auth!.PasswordOf("root"));
+    }
+
+    [Fact]
+    public async Task A_backup_without_root_gets_the_password_of_the_Secret()
+    {
+        using Harness world = await WaitingAsync("{}", world =>
+        {
+            world.Auth = new SimulatedAuth(world);
+            world.Change(cluster => cluster.Spec.Bootstrap = FromArchiveOf("other"));
+        });
+
+        await world.SettleAsync();
+
+        V1Secret login = world.Api.All<V1Secret>().Single(each => each.Name() == "demo-root-login");
+        Assert.Equal(login.Text("password"), world.Auth!.PasswordOf("root"));
     }
 
     private static async Task RestoreAsync(Harness world)
@@ -335,9 +387,14 @@ public sealed class PastTests
 
     private static void Patch(Harness world, string patch) => world.Change(cluster =>
     {
-        KvClusterSpec changes = KubernetesJson.Deserialize<V1KvCluster>(patch).Spec;
-        (cluster.Spec.Bootstrap, cluster.Spec.Storage.ResumeFrom) = (changes.Bootstrap, changes.Storage.ResumeFrom);
+        if (JsonNode.Parse(patch) is JsonArray and [{ } step])
+            cluster.Spec.Bootstrap = KubernetesJson.Deserialize<BootstrapSpec>(step["value"]!.ToJsonString());
+        else
+            cluster.Spec.Storage.ResumeFrom = KubernetesJson.Deserialize<V1KvCluster>(patch).Spec.Storage.ResumeFrom;
     });
+
+    private static IEnumerable<string> RestoreArguments(Harness world) => world.Api.All<V1Pod>()
+        .Single(pod => pod.GetLabel(Names.Member) is not null).Spec.InitContainers.SelectMany(each => each.Args);
 
     private static void MustWait(Harness world, string reason, string words)
     {

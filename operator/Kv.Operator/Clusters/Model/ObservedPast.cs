@@ -20,8 +20,11 @@ public sealed record ObservedPast
     /// </summary>
     public EarlierMark? Mark { get; init; }
 
-    /// <summary>The command with which a person lets the cluster start empty.</summary>
-    public string EmptyCommand { get; init; } = "";
+    /// <summary>Whether the cluster would start from another cluster's backup, and not empty.</summary>
+    public bool IsImport { get; init; }
+
+    /// <summary>The command with which a person lets the cluster start without the earlier cluster's data.</summary>
+    public string StartCommand { get; init; } = "";
 }
 
 /// <param name="Description">Words that name the backup and its time.</param>

@@ -38,7 +38,7 @@ internal sealed class MemberPreparer(
         var context = new PlanContext(preparation.Desired, observation.Observed);
         ObservedCluster observed = await state.RolloutCheck.AdvanceAsync(client, clock, layout, context, token);
         context = new PlanContext(preparation.Desired, observed);
-        observed = await state.PastCheck.AdvanceAsync(client, clock, layout, context, token);
+        observed = await state.PastCheck.AdvanceAsync(client, clock, layout, context, observation.Snapshot, token);
         return observation with { Observed = observed };
     }
 }

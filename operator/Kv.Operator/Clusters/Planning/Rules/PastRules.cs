@@ -14,12 +14,12 @@ internal static class PastRules
     /// cluster's data, or a person has chosen. Returns null if the member may start.</summary>
     public static ClusterAction? HoldFirstMember(PlanContext context) => context.Observed.Past switch
     {
-        { Mark: { Stops: true } mark } => new ClusterAction.Blocked(BlockReason.EarlierLife, Describe(mark)),
+        { Mark: { Stops: true } mark } past => new ClusterAction.Blocked(BlockReason.EarlierLife, Describe(mark, past)),
         { IsPending: true } => context.Wait(Folders),
         { Failure: { } failure } past => new ClusterAction.Blocked(
             BlockReason.BackupsUnreadable,
             $"The cluster does not start, because its backups may have the data of an earlier cluster. {failure} " +
-            $"The operator tries again. To start empty without knowing, run:\n{past.EmptyCommand}"),
+            $"The operator tries again. {DescribeStart(past, "without knowing")}"),
         { Backup: { } backup } past => new ClusterAction.Blocked(BlockReason.EarlierLife, Describe(backup, past)),
         _ => null,
     };
@@ -44,10 +44,14 @@ internal static class PastRules
             : null;
     }
 
-    private static string Describe(EarlierMark mark) =>
+    private static string Describe(EarlierMark mark, ObservedPast past) =>
         "The cluster does not start, because a standby has replaced an earlier cluster of this name. To make it a " +
         "standby of the other site, run kubectl kv standby there. Only if that site is gone, delete the files in " +
-        $"{mark.Folder}, and this status then offers the earlier cluster's data.";
+        $"{mark.Folder}, and this status then offers the earlier cluster's data." +
+        (past.IsImport ? $"\n{DescribeStart(past, "anyway")}" : "");
+
+    private static string DescribeStart(ObservedPast past, string how) =>
+        $"To start {(past.IsImport ? "from spec.bootstrap" : "empty")} {how}, run:\n{past.StartCommand}";
 
     private static string Describe(EarlierBackup backup, ObservedPast past)
     {
@@ -57,6 +61,6 @@ internal static class PastRules
             : "";
         return "The cluster does not start, because its backups have the data of an earlier cluster: " +
             $"{backup.Description}.{warning}\nTo restore that data, run:\n{backup.RestoreCommand}\n" +
-            $"To start empty on purpose, run:\n{past.EmptyCommand}";
+            DescribeStart(past, "on purpose");
     }
 }

@@ -6,6 +6,7 @@ using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Planning;
 using Kv.Operator.Clusters.Planning.Context;
 using Kv.Operator.Clusters.Planning.Rules;
+using Kv.Operator.Resources.MemberPods;
 
 namespace Kv.Operator.Clusters.Preparing.ForMembers;
 
@@ -26,18 +27,20 @@ public sealed class PastCheck
     /// release does.</summary>
     private string? _oldImage;
 
+    /// <param name="source">The backup that spec.bootstrap names; null if there is none, or it is not found.</param>
     /// <returns>The observed state, with what is known about the past if the plan needs that.</returns>
     public async Task<ObservedCluster> AdvanceAsync(
         IKubernetesClient client,
         TimeProvider clock,
         ClusterLayout layout,
         PlanContext context,
+        RestoreSource? source,
         CancellationToken token)
     {
         ObservedCluster observed = context.Observed;
         if (context.HasFormed || observed.Record.Recovery is not null || context.Desired.Problem is not null)
             return observed;
-        var folders = new PastFolders(layout, isCopy: observed.Volumes.Any(volume => volume.IsChosenCopy));
+        var folders = new PastFolders(layout, source, isCopy: observed.Volumes.Any(volume => volume.IsChosenCopy));
         if (folders.All.Count == 0)
             return observed;
 

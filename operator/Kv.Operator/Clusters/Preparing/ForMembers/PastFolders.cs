@@ -9,6 +9,8 @@ using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Resources;
 using Kv.Operator.Resources.Jobs;
+using Kv.Operator.Resources.MemberPods;
+using Kv.Operator.Resources.Pods;
 
 namespace Kv.Operator.Clusters.Preparing.ForMembers;
 
@@ -29,13 +31,23 @@ internal sealed class PastFolders
     /// </summary>
     private readonly bool _isChosen;
 
+    /// <summary>Whether spec.bootstrap names data from elsewhere. That is no choice against the cluster's own backups,
+    /// because the field often stays in the manifest after the cluster has formed.</summary>
+    private readonly bool _isImport;
+
+    /// <param name="source">The backup that spec.bootstrap names; null if there is none, or it is not found.</param>
     /// <param name="isCopy">Whether the cluster starts from a copied volume.</param>
-    public PastFolders(ClusterLayout layout, bool isCopy)
+    public PastFolders(ClusterLayout layout, RestoreSource? source, bool isCopy)
     {
         KvClusterSpec spec = layout.Spec;
-        (_layout, _isChosen) = (layout, isCopy || spec.Bootstrap is not null || spec.Storage.ResumeFrom == "None");
+        bool isOwn = source is not null && IsInOwnFolder(layout, source);
+        bool isWanted = isCopy || spec.Storage.ResumeFrom == "None";
+        (_layout, _isImport) = (layout, source is not null && !isOwn && !isWanted);
+        _isChosen = isWanted || (spec.Bootstrap is not null && !_isImport);
+
+        // A chosen import may be the data of the site which has written the mark, so the mark does not concern it.
         List<PastFolder> all = [];
-        if (layout.ArchiveDestination is { } archive && (spec.Bootstrap is null || RestoresOwnBackup(layout)))
+        if (layout.ArchiveDestination is { } archive && (spec.Bootstrap is null || isOwn || _isImport))
             all.Add(new(new BackupFolder(layout, archive) { ServiceAccountName = spec.Archive!.ServiceAccountName }));
         SnapshotDestination?[] ofSnapshots = _isChosen ? [] : [spec.Snapshots?.Destination, spec.Snapshots?.CopyTo];
         all.AddRange(ofSnapshots.OfType<SnapshotDestination>()
@@ -70,23 +82,24 @@ internal sealed class PastFolders
             Failure = backup is null ? failure : null,
             Backup = backup,
             Mark = mark,
-            EmptyCommand = Patch(new JsonObject { ["storage"] = new JsonObject { ["resumeFrom"] = "None" } }),
+            IsImport = _isImport,
+            StartCommand = Patch("merge", """{"spec":{"storage":{"resumeFrom":"None"}}}"""),
         };
     }
 
-    /// <summary>Whether spec.bootstrap reads this cluster's own folder. Data from elsewhere may be that of the site
-    /// which has written the mark, and the mark does not concern that data.</summary>
-    private static bool RestoresOwnBackup(ClusterLayout layout)
+    private static bool IsInOwnFolder(ClusterLayout layout, RestoreSource source)
     {
-        SnapshotSource? source = layout.Spec.Bootstrap?.FromSnapshot;
-        return source is { Archive: { } moment }
-            ? IsOwn(moment.Destination, moment.Namespace, moment.Cluster, layout.ArchiveDestination)
-            : source is { Newest: { } newest } &&
-                IsOwn(newest.Destination, newest.Namespace, newest.Cluster, layout.Spec.Snapshots?.Destination);
-
-        bool IsOwn(SnapshotDestination read, string? @namespace, string? name, SnapshotDestination? own) =>
-            own is not null && AllowedDestinations.Describe(read) == AllowedDestinations.Describe(own) &&
-            (@namespace ?? layout.Namespace, name ?? layout.Name) == (layout.Namespace, layout.Name);
+        SnapshotDestination?[] destinations =
+            [layout.ArchiveDestination, layout.Spec.Snapshots?.Destination, layout.Spec.Snapshots?.CopyTo];
+        return destinations.OfType<SnapshotDestination>().Any(own =>
+        {
+            var access = StoreAccess.Of(own);
+            string key = source.Archive is null
+                ? SnapshotStorage.FolderKeyOf(new NewestSnapshot { Destination = own }, layout)
+                : SnapshotStorage.ArchiveKeyOf(own, layout.Namespace, layout.Name);
+            return access.Claim == source.Access.Claim &&
+                source.Url.StartsWith(VolumePreparation.UrlOf(access, key), StringComparison.Ordinal);
+        });
     }
 
     private static string? FailureOf((PastFolder Folder, FolderOutcome? Outcome) read)
@@ -118,17 +131,20 @@ internal sealed class PastFolders
 
         if (folder is null)
             return null;
+
+        // This kind of patch replaces the whole of an earlier spec.bootstrap.
         var source = new NewestSnapshot { Destination = folder.Folder.Destination };
         var newest = new JsonObject { ["newest"] = KubernetesJson.SerializeToNode(source) };
+        var bootstrap = new JsonObject { ["fromSnapshot"] = newest };
         return new EarlierBackup(
             $"its newest snapshot is {SnapshotStorage.LocationOf(snapshots!.Location!)}, from {snapshots.Time:u}",
-            Patch(new JsonObject { ["bootstrap"] = new JsonObject { ["fromSnapshot"] = newest } }));
+            Patch("json", $$"""[{"op":"add","path":"/spec/bootstrap","value":{{bootstrap.ToJsonString()}}}]"""));
     }
 
     // JSON escapes an apostrophe, so the patch cannot end the shell's quotes.
-    private string Patch(JsonObject spec) =>
-        $"kubectl patch kvcluster {_layout.Name} -n {_layout.Namespace} --field-manager=kv-admin --type merge " +
-        $"-p '{new JsonObject { ["spec"] = spec }.ToJsonString()}'";
+    private string Patch(string type, string json) =>
+        $"kubectl patch kvcluster {_layout.Name} -n {_layout.Namespace} --field-manager=kv-admin --type {type} " +
+        $"-p '{json}'";
 
     /// <summary>The output of <c>kv-node archive inspect</c>.</summary>
     private sealed record ArchiveResult(
