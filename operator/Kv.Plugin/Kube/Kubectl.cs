@@ -137,9 +137,7 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
         {
             Task<string> output = process.StandardOutput.ReadToEndAsync(deadline.Token);
             Task<string> error = prompts.ReadAsync(process.StandardError, deadline.Token);
-            if (input is not null)
-                await process.StandardInput.WriteAsync(input.ToJsonString());
-            process.StandardInput.Close();
+            await WriteInputAsync(process, input);
             await process.WaitForExitAsync(deadline.Token);
             Interrupted.ThrowIfCancellationRequested();
             if (process.ExitCode == 0)
@@ -157,6 +155,19 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
         finally
         {
             process.Kill(entireProcessTree: true);
+        }
+    }
+
+    private static async Task WriteInputAsync(Process process, JsonNode? input)
+    {
+        try
+        {
+            await using StreamWriter writer = process.StandardInput;
+            await writer.WriteAsync(input?.ToJsonString());
+        }
+        catch (IOException)
+        {
+            // kubectl has ended without reading its input. Its exit code and its message say why.
         }
     }
 
