@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 
@@ -43,21 +42,8 @@ internal static class RootNote
             ? value
             : null;
 
-    public static async Task WriteAsync(
-        IKubernetesClient client, V1Secret secret, string? clusterId, string? value, CancellationToken token)
-    {
-        string note = $"{clusterId} {value}";
-        if (secret.GetAnnotation(Names.RootLogin) == note)
-            return;
-        V1Secret changed = KubernetesJson.Clone(secret);
-        changed.SetAnnotation(Names.RootLogin, note);
-        try
-        {
-            await client.PatchAsync(secret, changed, token);
-        }
-        catch (KubernetesException exception) when (exception.IsRefusal)
-        {
-            // A policy that protects the Secret must stop neither the first member nor the work on the users.
-        }
-    }
+    /// <summary>A policy that protects the Secret stops neither the first member nor the work on the users.</summary>
+    public static Task WriteAsync(
+        IKubernetesClient client, V1Secret secret, string? clusterId, string? value, CancellationToken token) =>
+        client.TryAnnotateAsync(secret, Names.RootLogin, $"{clusterId} {value}", token);
 }

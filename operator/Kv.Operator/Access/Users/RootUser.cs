@@ -61,9 +61,9 @@ internal sealed class RootUser(IKubernetesClient client, ClusterLayout layout, K
     private async Task<bool> KeepOfferAsync(
         AuthStoreClient store, V1Secret secret, bool isEnabled, CancellationToken token)
     {
-        if (secret.Text(AuthSpec.DefaultPasswordKey) is { } password && GeneratedLogins.IsGenerated(password) &&
-            (await store.UsersAsync()).Contains(OwnUsers.Root) &&
-            !(isEnabled && await store.HasPasswordAsync(OwnUsers.Root, password)))
+        string password = secret.Text(AuthSpec.DefaultPasswordKey) ?? "";
+        bool mayBeUnused = GeneratedLogins.IsGenerated(password) && (await store.UsersAsync()).Contains(OwnUsers.Root);
+        if (mayBeUnused && !(isEnabled && await store.HasPasswordAsync(OwnUsers.Root, password)))
         {
             await client.DeleteAsync(secret, token);
             return false;

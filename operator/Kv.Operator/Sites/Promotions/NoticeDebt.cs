@@ -1,7 +1,6 @@
 using System.Globalization;
 using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Observing.Readers;
@@ -34,18 +33,10 @@ internal sealed class NoticeDebt(IKubernetesClient client, ClusterLayout layout)
             bool isOfPromoted = layout.IsMemberClaim(claim.Name()) &&
                 ObservedStateReader.Read(claim, layout) is { IsOurs: true } and ({ IsRetained: false } or
                 { IsStandby: true });
-            if (claim.GetAnnotation(Names.Replaces) == note || (note is not null && !isOfPromoted))
-                continue;
-            V1PersistentVolumeClaim changed = KubernetesJson.Clone(claim);
-            changed.SetAnnotation(Names.Replaces, note);
-            try
-            {
-                await client.PatchAsync(claim, changed, token);
-            }
-            catch (KubernetesException exception) when (exception.IsRefusal)
-            {
-                // A policy that protects the claims must hold up neither the promotion nor the mark.
-            }
+
+            // A policy that protects the claims must hold up neither the promotion nor the mark.
+            if (note is null || isOfPromoted)
+                await client.TryAnnotateAsync(claim, Names.Replaces, note, token);
         }
     }
 }

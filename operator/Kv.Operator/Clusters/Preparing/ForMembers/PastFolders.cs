@@ -46,8 +46,9 @@ internal sealed class PastFolders
         _isChosen = isWanted || (spec.Bootstrap is not null && !_isImport);
 
         // A chosen import may be the data of the site which has written the mark, so the mark does not concern it.
+        bool readsArchive = spec.Bootstrap is null || isOwn || _isImport;
         List<PastFolder> all = [];
-        if (layout.ArchiveDestination is { } archive && (spec.Bootstrap is null || isOwn || _isImport))
+        if (readsArchive && layout.ArchiveDestination is { } archive)
             all.Add(new(new BackupFolder(layout, archive) { ServiceAccountName = spec.Archive!.ServiceAccountName }));
         SnapshotDestination?[] ofSnapshots = _isChosen ? [] : [spec.Snapshots?.Destination, spec.Snapshots?.CopyTo];
         all.AddRange(ofSnapshots.OfType<SnapshotDestination>()
