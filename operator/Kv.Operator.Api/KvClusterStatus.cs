@@ -169,8 +169,14 @@ public sealed class KvClusterStatus : ApiModel
     [Description("State of spec.auth.enabled and of the KvUsers. Unset if the cluster has never had either.")]
     public KvAuthStatus? Auth { get; set; }
 
+    [Description("How soon a person must act, as the worst problem says: Now, Today or Soon. None without a problem.")]
+    public string? Attention { get; set; }
+
+    [Description("The newest moment that the snapshots or the archive can restore. Unset if there is no backup.")]
+    public DateTime? RestorableUntil { get; set; }
+
     [ItemsMaximum(KvProblem.CountMax)]
-    [Description("All that is wrong, the worst first. The condition Degraded names one of them.")]
+    [Description("All that is wrong, the worst first. Absent if nobody has to do anything.")]
     public IList<KvProblem>? Problems { get; set; }
 
     [ItemsMaximum(32)]
