@@ -58,10 +58,11 @@ internal sealed class LostWritesCommand(JobCommand job, ArchiveSource source, Fu
         }
 
         AsOfOption.Warn(folder.Store, job.Error);
-        await job.Error.WriteLineAsync(DescribeEnd(windows[^1]));
-        bool hasRestored = await NoteRestoresAsync(archive, windows[^1]);
+        await job.Error.WriteLineAsync(
+            windows is [.., var last] ? DescribeEnd(last) : "The archive no longer has the log of that cluster.");
+        bool hasRestored = await NoteRestoresAsync(archive, clusterId);
         int exit = await report.PrintAsync(table => print(parsed, table));
-        if (history.Changes.Count == 0 && !hasRestored)
+        if (history.Changes.Count == 0 && !hasRestored && windows.Length > 0)
         {
             await job.Error.WriteLineAsync(
                 SealOf(windows[^1]) is null ? "No writes are missing up to that moment." : "No writes are missing.");
@@ -70,17 +71,13 @@ internal sealed class LostWritesCommand(JobCommand job, ArchiveSource source, Fu
         return exit;
     }
 
-    /// <returns>The replaced cluster, which has a timeline, and its last revision that the new site has.</returns>
+    /// <returns>The replaced cluster, and its last revision that the new site has.</returns>
     private async Task<(string ClusterId, long After)> ChooseAsync(
         ParseResult parsed, ArchiveFolder folder, ArchiveReader archive, CancellationToken token)
     {
         long? after = TargetOptions.ReadNumber(parsed, _after, long.MaxValue);
         string? named = ClusterOptions.ReadClusterId(parsed.GetValue(_cluster)) is not 0 and var id ? $"{id:x}" : null;
-        string[] newestFirst =
-        [
-            .. archive.Windows.Reverse().Select(each => each.Timeline.Record!.ClusterId).Distinct()
-                .Where(each => named is null || each == named),
-        ];
+        string[] newestFirst = [.. archive.History.GetClusterIds().Where(each => named is null || each == named)];
         if (newestFirst.Length == 0)
         {
             throw new CommandFailedException(
@@ -103,9 +100,9 @@ internal sealed class LostWritesCommand(JobCommand job, ArchiveSource source, Fu
     }
 
     // A restored source has another ID, and its revisions do not continue these.
-    private async Task<bool> NoteRestoresAsync(ArchiveReader archive, TimelineWindow last)
+    private async Task<bool> NoteRestoresAsync(ArchiveReader archive, string clusterId)
     {
-        IReadOnlyList<TimelineRecord> later = archive.History.LaterLivesOf(last.Timeline.Record!);
+        IReadOnlyList<TimelineRecord> later = archive.History.LaterLivesOf(clusterId);
         Timeline[] restored =
         [
             .. archive.Contents.Restorable.Where(each => later.Contains(each.Record))
@@ -115,7 +112,9 @@ internal sealed class LostWritesCommand(JobCommand job, ArchiveSource source, Fu
         {
             await job.Error.WriteLineAsync(
                 "The source was restored or installed again later, and may have taken more writes. To list them, pass "
-                + $"{_cluster.Name}={timeline.Record!.ClusterId} {_after.Name}={timeline.Bases[0].Revision}.");
+                + $"{_cluster.Name}={timeline.Record!.ClusterId} {_after.Name}={timeline.Bases[0].Revision}. "
+                + $"Its writes up to that revision are only in a base, so restore timeline {timeline.Number} into a "
+                + "copy to see them.");
         }
 
         return restored.Length > 0;

@@ -59,8 +59,8 @@ internal sealed class MarkCommand(JobCommand job, ArchiveSource source, IBackupF
             await marker.ProbeAsync(token);
         bool stops = await MarkAsync(parsed, folder, marker, mark, token);
 
-        // A reinstalled source does not continue the revisions of the mark, so its own mark names no revision.
-        if (marker.Reinstalled is { } later && later.Blank.ClusterId != successor)
+        // A later life of the source does not continue the revisions of the mark, so its own mark names no revision.
+        if (marker.LaterLife is { } later && later.Blank.ClusterId != successor)
             stops = await MarkAsync(parsed, folder, later, later.Blank with { ReplacedBy = mark.ReplacedBy }, token);
         return new JsonObject { [isDry ? "canMark" : "replaced"] = id, ["stops"] = stops }.ToJsonString();
     }

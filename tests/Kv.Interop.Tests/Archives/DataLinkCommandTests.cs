@@ -19,8 +19,10 @@ public sealed class DataLinkCommandTests : IDisposable
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    [Fact]
-    public async Task A_reinstalled_cluster_records_its_restore_and_obeys_a_signed_mark_of_its_earlier_life()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_reinstalled_cluster_records_its_restore_and_obeys_the_mark_of_its_earlier_life(bool isExpired)
     {
         string recipient = $"--recipient={await CreateKeyAsync(_folder["key"])}";
         string[] read = [$"--from={East}", $"--identity={_folder["key"]}"];
@@ -44,10 +46,20 @@ public sealed class DataLinkCommandTests : IDisposable
         DataLink? link = (await folder.TryReadAsync<TimelineRecord>(folder.TimelineKey(2), Token))?.Header.Continues;
         Assert.Equal(new DataLink(LinkKind.Restore, firstId) { Url = folder.Url, Timeline = 1, Revision = 2 }, link);
 
-        string[] mark = ["mark-replaced", .. read, $"--cluster-id={firstId}", "--replaced-by=b0b"];
+        // A standby may hold the first cluster for longer than retention keeps that cluster's timeline.
+        if (isExpired)
+        {
+            Directory.Delete(Directory.GetDirectories(_folder["east"], "00000001-*").Single(), recursive: true);
+            File.Delete($"/{folder.TimelineKey(1)}");
+        }
+
+        string[] mark = ["mark-replaced", .. read, $"--cluster-id={firstId}", "--replaced-by=b0b", "--at-revision=2"];
         Assert.True(Json(await ArchiveAsync(mark)).GetProperty("stops").GetBoolean());
         Assert.True(File.Exists(_folder[$"east/replaced/{secondId}"]));
         await later.UntilAsync(status => (string?)status["replacedBy"] == "b0b");
+        string notes = (await ArchiveAsync(["lost-writes", .. read])).MustSucceed().Errors;
+        Assert.Contains($"To list them, pass --cluster-id={secondId} ", notes, StringComparison.Ordinal);
+        Assert.Equal(isExpired, notes.Contains("no longer has the log", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -64,7 +76,9 @@ public sealed class DataLinkCommandTests : IDisposable
             firstId = (string)(await archiver.UntilAsync(revision: 2))["clusterId"]!;
         }
 
-        JsonElement life = Json(await ArchiveAsync(inspect)).GetProperty("earlierLife");
+        JsonElement past = Json(await ArchiveAsync(inspect));
+        Assert.False(past.GetProperty("wasRestored").GetBoolean());
+        JsonElement life = past.GetProperty("earlierLife");
         Assert.Equal((1, 2), (life.GetProperty("timeline").GetInt32(), life.GetProperty("untilRevision").GetInt32()));
         string[] mark = ["mark-replaced", $"--from={East}", $"--identity={_folder["key"]}", $"--cluster-id={firstId}"];
         (await ArchiveAsync([.. mark, "--replaced-by=b0b", "--at-revision=2"])).MustSucceed();

@@ -183,7 +183,7 @@ internal sealed class Site(string name, ArchiveWorld world, Func<int> numbers) :
         ReplacementMark Signed(ReplacementMark mark) => keys is null ? mark : mark.Sign(keys, "", source.Url);
         SourceMarker marker = await SourceMarker.OpenAsync(source, keys, held.ClusterId!, Token);
         await marker.WriteAsync(Signed(marker.Blank with { ReplacedBy = ClusterId, Revision = held.Revision }), Token);
-        if (marker.Reinstalled is { } later)
+        if (marker.LaterLife is { } later)
             await later.WriteAsync(Signed(later.Blank with { ReplacedBy = ClusterId }), Token);
         return result;
     }

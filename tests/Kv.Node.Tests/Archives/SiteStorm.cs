@@ -323,6 +323,7 @@ internal sealed class SiteStorm : IAsyncDisposable
         if (Pick(Clusters) is not { } site)
             return false;
         Tell($"lose a member and the archiver of {site}");
+        await _ledger.NoteLostMemberAsync(site);
         site.World.Cluster.LoseMember();
         await site.RestartArchiverAsync();
         return true;

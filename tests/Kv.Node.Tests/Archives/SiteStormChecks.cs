@@ -24,6 +24,9 @@ internal sealed class SiteStormChecks(SiteGroup group, WriteLedger ledger, Rando
         FolderPast past = await site.InspectAsync();
         Assert.True(past.EarlierLife is not null, $"{site} would begin as a new cluster.");
         Assert.True(site == serving ? !past.Replaced : past.ReplacedBy is not null, $"{site} finds {past}.");
+        bool isRestored = DataLink.TryParse(site.World.Cluster.Origin)?.Kind == LinkKind.Restore;
+        if (isRestored && past.EarlierLife.ClusterId == site.ClusterId)
+            Assert.True(past.WasRestored, $"{site} would take a leftover bootstrap for a choice.");
         ModelState offered = ledger.At(past.EarlierLife.ClusterId, past.EarlierLife.UntilRevision);
         IEnumerable<AcknowledgedWrite> lacked = ledger.PresentOf(site).Writes.Except(offered.Writes);
         Assert.Empty(lacked.Intersect(ledger.Owed));
@@ -86,8 +89,8 @@ internal sealed class SiteStormChecks(SiteGroup group, WriteLedger ledger, Rando
         Site home = ledger.HomeOf(moment.State.ClusterId);
         TimelineWindow? window = (await home.World.OpenAsync()).Windows
             .FirstOrDefault(each => each.Timeline.Record!.ClusterId == moment.State.ClusterId && each.Covers(target));
-        if (window is null || (home != serving && moment.Promotions < promotions - 1))
-            return null; // The moment was never archived, or is in an archive that the cluster does not name.
+        if (window is null || ledger.Undated.Contains(moment) || (home != serving && moment.Promotions < promotions - 1))
+            return null; // The moment was never archived or dated, or is in an archive that the cluster does not name.
 
         // The status lists the site's timelines from before it was a standby, and the administrator may name those.
         bool isOfFormerSource = home == serving && moment.Promotions < promotions;
@@ -118,29 +121,33 @@ internal sealed class SiteStormChecks(SiteGroup group, WriteLedger ledger, Rando
     {
         ArchiveReader archive = await world.OpenAsync();
         HashSet<(string, long)> listed = [];
-        foreach (TimelineWindow window in archive.Windows)
+        foreach (string clusterId in archive.History.GetClusterIds())
         {
-            TimelineRecord record = window.Timeline.Record!;
-            if (await ReplacementMark.ReadAsync(world.Folder, record.ClusterId, Token) is not [{ Revision: { } taken }])
+            if (await ReplacementMark.ReadAsync(world.Folder, clusterId, Token) is not [{ Revision: { } taken }])
                 continue;
-            await ListAsync(window, taken);
-            IReadOnlyList<TimelineRecord> lives = archive.History.LaterLivesOf(record);
-            foreach (TimelineWindow later in archive.Windows.Where(each => lives.Contains(each.Timeline.Record)))
+            IReadOnlyList<TimelineRecord> lives = archive.History.LaterLivesOf(clusterId);
+            foreach (TimelineWindow window in archive.Windows)
             {
-                await ListAsync(later, later.From.Revision);
-                listed.UnionWith(ledger.InFirstBase.Where(each => each.ClusterId == later.Timeline.Record!.ClusterId)
-                    .Select(each => (each.ClusterId, each.Revision)));
+                if (window.Timeline.Record!.ClusterId == clusterId)
+                    await ListAsync(window, taken);
+                else if (lives.Contains(window.Timeline.Record))
+                    await ListAsync(window, after: 0);
             }
         }
 
         return listed;
 
+        // The command says which revisions are only in a base, as those from before the log or its trimmed part are.
         async Task ListAsync(TimelineWindow window, long after)
         {
+            string id = window.Timeline.Record!.ClusterId;
+            IEnumerable<AcknowledgedWrite> inBase = ledger.At(id, window.From.Revision).Writes;
+            listed.UnionWith(inBase.Where(each => each.ClusterId != id || each.Revision > after)
+                .Select(each => (each.ClusterId, each.Revision)));
             var history = new KeyHistory(ReadOnlyMemory<byte>.Empty, isPrefix: true, 1000) { AfterRevision = after };
             using Replay replay = world.CreateReplay();
             Assert.Empty(await history.AddAsync(window, since: long.MinValue, replay, Token));
-            listed.UnionWith(history.Changes.Select(each => (window.Timeline.Record!.ClusterId, each.Revision)));
+            listed.UnionWith(history.Changes.Select(each => (id, each.Revision)));
         }
     }
 

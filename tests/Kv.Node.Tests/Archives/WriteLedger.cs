@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Kv.Backup;
 
 namespace Kv.Node.Tests.Archives;
 
@@ -37,6 +38,10 @@ internal sealed class WriteLedger
 
     public List<Moment> Moments { get; } = [];
 
+    /// <summary>The moments that the archive cannot place, because a member that knew the times of the writes around
+    /// them was lost before those were archived.</summary>
+    public HashSet<Moment> Undated { get; } = [];
+
     /// <summary>For each cluster that began empty, the writes that its status has offered to restore.</summary>
     public Dictionary<string, AcknowledgedWrite[]> Offered { get; } = [];
 
@@ -68,11 +73,22 @@ internal sealed class WriteLedger
         Owed.Add(write);
     }
 
+    public async Task NoteLostMemberAsync(Site site)
+    {
+        if (await ArchivedEndOfAsync(site) is { } end && end.Until.Revision < site.Revision)
+        {
+            DateTime until = ArchiveTime.ToTime(end.Until.Time);
+            Undated.UnionWith(Moments.Where(each => each.State.ClusterId == site.ClusterId && each.Time > until));
+        }
+    }
+
     /// <summary>Returns the writes of a site's cluster that are only on its volumes.</summary>
     public async Task<AcknowledgedWrite[]> FindUnarchivedAsync(Site site)
     {
-        long archived = (await site.World.OpenAsync()).Windows
-            .LastOrDefault(each => each.Timeline.Record!.ClusterId == site.ClusterId)?.Until.Revision ?? 0;
+        long archived = (await ArchivedEndOfAsync(site))?.Until.Revision ?? 0;
         return [.. Owed.Where(each => each.ClusterId == site.ClusterId && each.Revision > archived)];
     }
+
+    private static async Task<TimelineWindow?> ArchivedEndOfAsync(Site site) =>
+        (await site.World.OpenAsync()).Windows.LastOrDefault(each => each.Timeline.Record!.ClusterId == site.ClusterId);
 }

@@ -20,6 +20,9 @@ public sealed class DataHistory(ArchiveContents contents)
     private readonly ILookup<int, TimelineRecord> _byNumber =
         contents.All.Select(each => each.Record).OfType<TimelineRecord>().ToLookup(each => each.Number);
 
+    private readonly List<int> _numbers =
+        [.. contents.All.Where(each => each.Record is not null).Select(each => each.Record!.Number).Distinct().Order()];
+
     private readonly ILookup<string, Timeline> _byCluster = contents.All.Where(each => each.Record is not null)
         .OrderBy(each => each.Number).ToLookup(each => each.Record!.ClusterId);
 
@@ -109,6 +112,17 @@ public sealed class DataHistory(ArchiveContents contents)
         return [.. _records.Where(each => each.Number > timeline.Number).Where(IsLaterLife)];
     }
 
+    /// <summary>Returns the timelines, oldest first, in which a cluster has gone on under other IDs. Retention may have
+    /// deleted the cluster's own timelines, but the links of the later ones still name it.</summary>
+    public IReadOnlyList<TimelineRecord> LaterLivesOf(string clusterId) =>
+        _byCluster[clusterId].LastOrDefault()?.Record is { } own
+            ? LaterLivesOf(own)
+            : [.. _records.Where(each => LineageOf(each).Lives.Contains(clusterId))];
+
+    /// <summary>Returns every cluster that has a timeline or was restored into one, the newest first.</summary>
+    public IEnumerable<string> GetClusterIds() => _records.Reverse().Select(each => each.ClusterId)
+        .Union(_records.Reverse().SelectMany(RestoredIdsOf));
+
     /// <summary>Returns the link to the earlier cluster whose writes a timeline lacks because its data began empty.
     /// </summary>
     /// <returns>Null if the data did not begin empty after another cluster, or if that is not known.</returns>
@@ -195,10 +209,16 @@ public sealed class DataHistory(ArchiveContents contents)
         if (followsData)
             return link.Kind == LinkKind.Empty ? [] : [linked];
 
-        // A cluster that was installed again has no parent. If it was restored from this archive, it has taken the
-        // place of the cluster that wrote here last, even if its data is that of an older one.
-        bool isReinstalled = timeline.Parent is null && link.Kind == LinkKind.Restore && linked is not null;
-        return [isReinstalled ? Array.FindLast(_records, each => each.Number < timeline.Number) : parent, linked];
+        // A cluster has no parent if it was installed again, if its owner has changed, or if retention has deleted the
+        // parent. Wherever its data is from, it has taken the place of the cluster that wrote here before.
+        return [parent ?? LastBefore(timeline.Number), linked];
+    }
+
+    private TimelineRecord? LastBefore(int number)
+    {
+        int found = _numbers.BinarySearch(number);
+        int count = found < 0 ? ~found : found;
+        return count == 0 ? null : _byNumber[_numbers[count - 1]].Last();
     }
 
     /// <summary>Returns those of the candidates that are not related to a timeline's cluster, and have gone on writing

@@ -237,12 +237,25 @@ public sealed class ArchiveReader
     {
         if (target.Earlier is not null || (target is { IsFixed: false, DeletedKey: null, Timeline: null }))
             return false;
-        return !IsTimeSincePromotion(target) && (target.Timeline is not null || !IsAhead(target));
+        if (IsTimeSincePromotion(target) || IsTimeOfEarlierLife(target))
+            return false;
+        return target.Timeline is not null || !IsAhead(target);
     }
 
     /// <summary>Whether the target is a time that is known to be after the promotion of the target's cluster.</summary>
     private bool IsTimeSincePromotion(RestoreTarget target) =>
         CurrentOf(target)?.Timeline.Record is { } present && target.Time > History.PromotionOf(present)?.Time;
+
+    /// <summary>Whether an earlier life of the target's cluster served here at the target's time. That shows the time
+    /// to be after any promotion, even if retention has deleted the promotion's record.</summary>
+    private bool IsTimeOfEarlierLife(RestoreTarget target)
+    {
+        if (target.Time is null || CurrentOf(target)?.Timeline.Record is not { } present)
+            return false;
+        IReadOnlyList<string> lives = History.LineageOf(present).Lives;
+        return Windows.Any(each => each.Covers(target) && lives.Contains(each.Timeline.Record!.ClusterId)
+            && !History.WasReplacedAt(each.Timeline.Record, target.Time.Value));
+    }
 
     private CommandFailedException Missing(RestoreTarget target, CommandFailedException failure) =>
         MayBeEarlier(target) ? new(failure.Message) { Reason = nameof(JobFailure.NotInArchive) } : failure;

@@ -9,37 +9,34 @@ public sealed class SourceMarker
     private readonly IBackupFormats? _formats;
     private readonly string? _recipients;
 
-    private SourceMarker(ArchiveFolder folder, IBackupFormats? formats, TimelineRecord source, string? recipients)
-    {
-        (_folder, _formats, _recipients) = (folder, formats, recipients);
-        Blank = new ReplacementMark(SealedFile.Version, source.ClusterId) { Owner = source.Owner };
-    }
+    private SourceMarker(ArchiveFolder folder, IBackupFormats? formats, ReplacementMark blank, string? recipients) =>
+        (_folder, _formats, Blank, _recipients) = (folder, formats, blank, recipients);
 
     /// <summary>The source's mark, before it names a successor.</summary>
     public ReplacementMark Blank { get; }
 
-    /// <summary>The marker for the cluster that has taken the source's place after a reinstall; null if there is none.
-    /// That cluster has another owner, so it needs a mark of its own to be stopped.</summary>
-    public SourceMarker? Reinstalled { get; private init; }
+    /// <summary>The marker for the cluster that has taken the source's place after a restore or a reinstall; null if
+    /// there is none. It needs a mark of its own, because retention may delete what ties it to the source.</summary>
+    public SourceMarker? LaterLife { get; private set; }
 
     /// <exception cref="CommandFailedException">The archive is not that cluster's.</exception>
     public static async Task<SourceMarker> OpenAsync(
         ArchiveFolder folder, IBackupFormats? formats, string clusterId, CancellationToken token)
     {
         var history = new DataHistory(await ArchiveContents.ReadAsync(folder, token));
-        IReadOnlyList<Timeline> line = history.RelatedTo(clusterId, owner: null);
-        TimelineRecord source = line.LastOrDefault(each => each.Record!.ClusterId == clusterId)?.Record
+        TimelineRecord present =
+            (history.LaterLivesOf(clusterId) is [.., var last] ? last : history.PresentOf(clusterId, owner: null))
             ?? throw new CommandFailedException($"{folder.Url} holds no timeline of the cluster {clusterId}");
+        SourceMarker marker = await MarkerOfAsync(clusterId);
+        marker.LaterLife = present.ClusterId == clusterId ? null : await MarkerOfAsync(present.ClusterId);
+        return marker;
 
-        SourceMarker? reinstalled = null;
-        if (history.LaterLivesOf(source) is [.., var present] && !line.Any(each => each.Id == present.Id))
+        async Task<SourceMarker> MarkerOfAsync(string id)
         {
-            IReadOnlyList<Timeline> presentLine = history.RelatedTo(present.ClusterId, present.Owner);
-            reinstalled = new(folder, formats, present, await FindRecipientsAsync(folder, presentLine, token));
+            string? owner = (history.PresentOf(id, owner: null) ?? present).Owner;
+            string? recipients = await FindRecipientsAsync(folder, history.RelatedTo(id, owner), token);
+            return new(folder, formats, new ReplacementMark(SealedFile.Version, id) { Owner = owner }, recipients);
         }
-
-        string? recipients = await FindRecipientsAsync(folder, line, token);
-        return new SourceMarker(folder, formats, source, recipients) { Reinstalled = reinstalled };
     }
 
     /// <summary>Returns the keys for which the archiver of these timelines has encrypted last: empty if it does not

@@ -11,6 +11,10 @@ public sealed record FolderPast
     /// cluster began empty too, and never had a key.</summary>
     public DateTime? Until { get; init; }
 
+    /// <summary>Whether the data of <see cref="EarlierLife"/> has come from a backup; null without such a life.
+    /// </summary>
+    public bool? WasRestored { get; init; }
+
     /// <summary>Whether a mark says that a standby has taken over from the cluster that was archived last.</summary>
     public bool Replaced { get; init; }
 
@@ -31,7 +35,8 @@ public sealed record FolderPast
             return new FolderPast();
 
         TimelineWindow last = await TimelineWindow.ReadAsync(folder, newest, token);
-        int? lacked = last.HasWrites ? null : new DataHistory(contents).EmptyStartOf(newest.Record!)?.Timeline;
+        var history = new DataHistory(contents);
+        int? lacked = last.HasWrites ? null : history.EmptyStartOf(newest.Record!)?.Timeline;
         TimelineWindow offered = contents.Restorable.FirstOrDefault(each => each.Number == lacked) is { } earlier
             ? await TimelineWindow.ReadAsync(folder, earlier, token)
             : last;
@@ -43,6 +48,7 @@ public sealed record FolderPast
         {
             EarlierLife = TimelineStatus.Of(offered.Timeline.Record!, offered.Timeline.Bases[0], offered.End),
             Until = ArchiveTime.ToTime(last.Until.Time),
+            WasRestored = history.LineageOf(offered.Timeline.Record!).RestoredFrom.Count > 1,
             Replaced = marks.IsReplaced == true,
             ReplacedBy = marks.ReplacedBy,
         };
