@@ -197,6 +197,56 @@ public sealed class PastTests
         Assert.Contains(RestoreArguments(world), each => each.Contains("/other.archive", Ordinal));
     }
 
+    [Theory]
+    [InlineData(true, "2025-12-01T00:00:00Z", null, true)]
+    [InlineData(true, null, 2, true)]
+    [InlineData(true, null, 3, false)]
+    [InlineData(true, null, null, false)]
+    [InlineData(false, "2025-12-01T00:00:00Z", null, false)]
+    public async Task An_old_moment_of_the_own_archive_waits_if_it_may_be_left_from_an_earlier_restore(
+        bool wasRestored, string? time, int? timeline, bool waits)
+    {
+        JsonNode archive = JsonNode.Parse(SimulatedFolders.WithEarlierLife)!;
+        archive["wasRestored"] = wasRestored;
+        BootstrapSpec bootstrap = FromArchiveOf("demo");
+        (bootstrap.FromSnapshot!.Archive!.Time, bootstrap.FromSnapshot.Archive.Timeline) = (time, timeline);
+        using Harness world = await WaitingAsync(
+            archive.ToJsonString(), world => world.Change(cluster => cluster.Spec.Bootstrap = bootstrap));
+
+        if (waits)
+        {
+            MustWait(world, "EarlierLife", "--to latest --timeline 3\nTo start from spec.bootstrap");
+            Patch(world, world.Cluster!.Status.Message!.Split('\'')[^2]);
+        }
+
+        await world.SettleAsync();
+        Assert.Contains(RestoreArguments(world), each => each.Contains("/demo.archive", Ordinal));
+    }
+
+    [Theory]
+    [InlineData("daily.db", false)]
+    [InlineData("last-year.db", true)]
+    public async Task An_own_snapshot_waits_if_a_newer_one_exists(string file, bool waits)
+    {
+        using Harness world = await WaitingAsync("{}", world =>
+        {
+            AddSnapshots(world);
+            world.Folders.Snapshots = _ => Snapshot;
+            var location = new SnapshotLocation { S3 = new() { Bucket = "bucket", Key = $"default/demo/{file}" } };
+            world.Change(cluster =>
+            {
+                location.S3.CredentialsSecret = cluster.Spec.Snapshots!.Destination!.S3!.CredentialsSecret;
+                (cluster.Spec.Archive, cluster.Spec.Bootstrap) =
+                    (null, new() { FromSnapshot = new() { Location = location } });
+            });
+        });
+
+        if (waits)
+            MustWait(world, "EarlierLife", "daily.db");
+        else
+            Assert.Contains(RestoreArguments(world), each => each.EndsWith(file, Ordinal));
+    }
+
     [Fact]
     public async Task The_offered_restore_takes_the_place_of_an_import()
     {

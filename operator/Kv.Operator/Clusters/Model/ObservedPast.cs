@@ -20,7 +20,7 @@ public sealed record ObservedPast
     /// </summary>
     public EarlierMark? Mark { get; init; }
 
-    /// <summary>Whether the cluster would start from another cluster's backup, and not empty.</summary>
+    /// <summary>Whether the cluster would start from the backup in spec.bootstrap, and not empty.</summary>
     public bool IsImport { get; init; }
 
     /// <summary>The command with which a person lets the cluster start without the earlier cluster's data.</summary>

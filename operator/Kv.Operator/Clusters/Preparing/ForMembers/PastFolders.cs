@@ -27,13 +27,17 @@ internal sealed class PastFolders
 
     private readonly ClusterLayout _layout;
 
-    /// <summary>Whether a person has chosen the cluster's data, so that only a mark can hold the cluster back.
-    /// </summary>
+    /// <summary>Whether a person has chosen the cluster's data, so that an unreadable folder does not hold the
+    /// cluster back.</summary>
     private readonly bool _isChosen;
 
     /// <summary>Whether spec.bootstrap names data from elsewhere. That is no choice against the cluster's own backups,
     /// because the field often stays in the manifest after the cluster has formed.</summary>
     private readonly bool _isImport;
+
+    /// <summary>The cluster's own backup that spec.bootstrap names, unless a person has confirmed it; otherwise null.
+    /// </summary>
+    private readonly RestoreSource? _own;
 
     /// <param name="source">The backup that spec.bootstrap names; null if there is none, or it is not found.</param>
     /// <param name="isCopy">Whether the cluster starts from a copied volume.</param>
@@ -44,13 +48,16 @@ internal sealed class PastFolders
         bool isWanted = isCopy || spec.Storage.ResumeFrom == "None";
         (_layout, _isImport) = (layout, source is not null && !isOwn && !isWanted);
         _isChosen = isWanted || (spec.Bootstrap is not null && !_isImport);
+        _own = isOwn && !isWanted ? source : null;
 
         // A chosen import may be the data of the site which has written the mark, so the mark does not concern it.
         bool readsArchive = spec.Bootstrap is null || isOwn || _isImport;
         List<PastFolder> all = [];
         if (readsArchive && layout.ArchiveDestination is { } archive)
             all.Add(new(new BackupFolder(layout, archive) { ServiceAccountName = spec.Archive!.ServiceAccountName }));
-        SnapshotDestination?[] ofSnapshots = _isChosen ? [] : [spec.Snapshots?.Destination, spec.Snapshots?.CopyTo];
+        bool readsSnapshots = !_isChosen || (_own is { IsFolder: false, Archive: null } && all.Count == 0);
+        SnapshotDestination?[] ofSnapshots =
+            readsSnapshots ? [spec.Snapshots?.Destination, spec.Snapshots?.CopyTo] : [];
         all.AddRange(ofSnapshots.OfType<SnapshotDestination>()
             .Select(each => new PastFolder(new BackupFolder(layout, each)) { HasSnapshots = true }));
         All = all;
@@ -69,23 +76,42 @@ internal sealed class PastFolders
             ? new EarlierMark($"{All[0].Url.TrimEnd('/')}/replaced/", Stops: archive.ReplacedBy is not null)
             : null;
         bool isPending = folders.Any(each => each.Outcome?.Output is null && FailureOf(each) is null);
+        (PastFolder Folder, SnapshotResult Result)? snapshot = NewestSnapshotIn(folders);
+        EarlierBackup? backup = NewestOf(archive, snapshot);
+        var past = new ObservedPast
+        {
+            Mark = mark,
+            StartCommand = Patch("merge", """{"spec":{"storage":{"resumeFrom":"None"}}}"""),
+        };
         if (_isChosen)
-            return new ObservedPast { IsPending = isPending && !isLate, Mark = mark };
+        {
+            past = past with { IsPending = isPending && !isLate };
+            return MayBeLeftOver(archive, snapshot?.Result) ? past with { Backup = backup, IsImport = true } : past;
+        }
 
         // A folder that cannot be read does not hide what the others hold, but it may have later writes.
         string? failure = folders.Select(FailureOf).FirstOrDefault(each => each is not null);
-        EarlierBackup? backup = NewestOf(archive, folders.Where(each => each.Folder.HasSnapshots));
         if (backup is not null && failure is not null)
             backup = backup with { Description = $"{backup.Description}. {failure.TrimEnd('.')}" };
-        return new ObservedPast
+        return past with
         {
             IsPending = isPending,
             Failure = backup is null ? failure : null,
             Backup = backup,
-            Mark = mark,
             IsImport = _isImport,
-            StartCommand = Patch("merge", """{"spec":{"storage":{"resumeFrom":"None"}}}"""),
         };
+    }
+
+    /// <summary>Whether spec.bootstrap names an older backup than the newest, and may have stayed in the manifest since
+    /// an earlier restore. An archive shows whether there was such a restore, but snapshots do not.</summary>
+    private bool MayBeLeftOver(ArchiveResult? archive, SnapshotResult? newest)
+    {
+        if (_own is null)
+            return false;
+        if (archive is not { EarlierLife: { } life })
+            return newest is not null && Path.GetFileName(newest.Location) != Path.GetFileName(_own.Url);
+        ArchiveTarget[] newestWrite = [new(), new() { Timeline = $"{life.Timeline}" }];
+        return archive.WasRestored == true && !newestWrite.Contains(_own.Archive);
     }
 
     private static bool IsInOwnFolder(ClusterLayout layout, RestoreSource source)
@@ -116,21 +142,29 @@ internal sealed class PastFolders
         return cause is null ? null : $"{place}cannot be read: {cause.ReplaceLineEndings(" ").TrimEnd('.')}.";
     }
 
-    private EarlierBackup? NewestOf(
-        ArchiveResult? archive, IEnumerable<(PastFolder Folder, FolderOutcome? Outcome)> ofSnapshots)
+    // A copy is written after its original, so it counts only if the first folder has no snapshot.
+    private static (PastFolder Folder, SnapshotResult Result)? NewestSnapshotIn(
+        IEnumerable<(PastFolder Folder, FolderOutcome? Outcome)> folders)
     {
-        // A copy is written after its original, so it counts only if the first folder has no snapshot.
-        (PastFolder? folder, SnapshotResult? snapshots) = ofSnapshots
-            .Select(each => (each.Folder, Result: JobResult.Parse<SnapshotResult>(each.Outcome?.Output)))
-            .FirstOrDefault(each => each.Result?.Count > 0);
-        if (archive is { EarlierLife: { } life } && !(snapshots?.Time > archive.Until + SnapshotLead))
+        foreach ((PastFolder folder, FolderOutcome? outcome) in folders.Where(each => each.Folder.HasSnapshots))
+        {
+            if (JobResult.Parse<SnapshotResult>(outcome?.Output) is { Count: > 0 } result)
+                return (folder, result);
+        }
+
+        return null;
+    }
+
+    private EarlierBackup? NewestOf(ArchiveResult? archive, (PastFolder Folder, SnapshotResult Result)? snapshot)
+    {
+        if (archive is { EarlierLife: { } life } && !(snapshot?.Result.Time > archive.Until + SnapshotLead))
         {
             return new EarlierBackup(
                 $"its archive ends with revision {life.UntilRevision} at {life.Until:u}",
                 $"kubectl kv restore {_layout.Name} -n {_layout.Namespace} --to latest --timeline {life.Timeline}");
         }
 
-        if (folder is null)
+        if (snapshot is not var (folder, snapshots))
             return null;
 
         // This kind of patch replaces the whole of an earlier spec.bootstrap.
@@ -138,7 +172,7 @@ internal sealed class PastFolders
         var newest = new JsonObject { ["newest"] = KubernetesJson.SerializeToNode(source) };
         var bootstrap = new JsonObject { ["fromSnapshot"] = newest };
         return new EarlierBackup(
-            $"its newest snapshot is {SnapshotStorage.LocationOf(snapshots!.Location!)}, from {snapshots.Time:u}",
+            $"its newest snapshot is {SnapshotStorage.LocationOf(snapshots.Location!)}, from {snapshots.Time:u}",
             Patch("json", $$"""[{"op":"add","path":"/spec/bootstrap","value":{{bootstrap.ToJsonString()}}}]"""));
     }
 
@@ -149,7 +183,7 @@ internal sealed class PastFolders
 
     /// <summary>The output of <c>kv-node archive inspect</c>.</summary>
     private sealed record ArchiveResult(
-        KvTimelineStatus? EarlierLife, DateTime? Until, bool Replaced, string? ReplacedBy);
+        KvTimelineStatus? EarlierLife, DateTime? Until, bool? WasRestored, bool Replaced, string? ReplacedBy);
 
     /// <summary>The output of <c>kv-node snapshot latest</c>.</summary>
     private sealed record SnapshotResult(int Count, string? Location, DateTime? Time);
