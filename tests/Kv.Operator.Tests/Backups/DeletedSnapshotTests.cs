@@ -31,7 +31,6 @@ public sealed class DeletedSnapshotTests : IDisposable
     [Theory]
     [InlineData(Mode.WithFinalizers)]
     [InlineData(Mode.Watching)]
-    [InlineData(Mode.Down)]
     public async Task The_files_of_deleted_objects_expire_as_if_the_objects_existed(Mode mode)
     {
         await StartAsync(mode);
@@ -47,6 +46,23 @@ public sealed class DeletedSnapshotTests : IDisposable
         }
 
         Assert.Equal(7, _harness.Written.Count);
+        Assert.Equal(3, Entries().Length);
+    }
+
+    [Fact]
+    public async Task A_file_stays_if_its_policy_may_have_changed_while_the_operator_was_down()
+    {
+        await StartAsync(Mode.Down);
+        string kept = _harness.Snapshots[0].Name();
+
+        _harness.Api.Change<V1KvSnapshot>(kept, each => each.Spec.DeletionPolicy = SnapshotDeletion.Retain);
+        await DeleteAllAsync(Mode.Down);
+        Assert.Equal("True", _harness.ConditionOf("BackupReady")!.Status);
+        await _harness.HoursAsync(4);
+
+        Assert.Equal(
+            [.. _harness.Written[..3], .. _harness.Written[^3..]], _harness.Kept.Keys.Order(StringComparer.Ordinal));
+        Assert.Contains(_harness.Events, each => each.Contains("has not seen the deletion", Ordinal));
         Assert.Equal(3, Entries().Length);
     }
 

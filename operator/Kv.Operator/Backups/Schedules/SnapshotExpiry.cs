@@ -52,7 +52,7 @@ internal sealed class SnapshotExpiry(IKubernetesClient client, ISnapshotEvents e
     {
         try
         {
-            return await files.StartAsync(entry, reasonToKeep: null, token);
+            return await files.StartAsync(entry, SnapshotLedger.FindReasonToKeep(entry), token);
         }
         catch (KubernetesException exception) when (exception.IsRefusal)
         {

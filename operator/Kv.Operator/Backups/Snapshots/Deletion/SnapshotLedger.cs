@@ -23,8 +23,11 @@ internal sealed class SnapshotLedger(
     /// <summary>The most entries, which fit into a Secret. Beyond that, the oldest are dropped.</summary>
     public const int EntriesMax = 5000;
 
+    /// <summary>An entry has this annotation if it was written from the last state of its KvSnapshot.</summary>
+    private const string Final = "final";
+
     private static readonly string[] KeptAnnotations =
-        [Names.ClusterUid, SnapshotNames.ImportedInto, DeletionWithFinalizer.HelmRelease];
+        [Names.ClusterUid, SnapshotNames.ImportedInto, DeletionWithFinalizer.HelmRelease, Final];
 
     private V1Secret? _found;
     private V1KvSnapshot[] _entries = [];
@@ -42,8 +45,7 @@ internal sealed class SnapshotLedger(
     {
         var ledger = new SnapshotLedger(client, events, snapshot.Namespace() ?? "", snapshot.Spec.Cluster);
         await ledger.LoadAsync(token);
-        bool isListed = ledger._entries.Any(entry => entry.Uid() == snapshot.Uid());
-        if (isListed != ledger.IsToList(snapshot))
+        if (ledger.IsToList(snapshot) || ledger._entries.Any(entry => entry.Uid() == snapshot.Uid()))
         {
             V1KvCluster? owner = await client.GetAsync<V1KvCluster>(snapshot.Spec.Cluster, snapshot.Namespace(), token);
             await ledger.SaveAsync(
@@ -57,6 +59,12 @@ internal sealed class SnapshotLedger(
                 $"of an automatic snapshot, unless the KvSnapshot has the annotation {SnapshotNames.DeleteFile}=true.");
         }
     }
+
+    /// <summary>Says why retention must keep the file of an entry; null if it may delete the file. A person may have
+    /// set the policy Retain just before a deletion that the operator has not seen.</summary>
+    public static string? FindReasonToKeep(V1KvSnapshot entry) => entry.GetAnnotation(Final) is null
+        ? "the operator has not seen the deletion of its KvSnapshot, whose policy may have been changed to Retain"
+        : null;
 
     /// <summary>Reads the ledger. Read the KvSnapshots afterwards, so that none of them is older than its entry.
     /// </summary>
@@ -147,6 +155,8 @@ internal sealed class SnapshotLedger(
             Labels = Only(snapshot.Labels(), SnapshotNames.AutomaticLabels),
             Annotations = Only(snapshot.Annotations(), KeptAnnotations),
         };
+        if (snapshot.DeletionTimestamp() is not null)
+            metadata.Annotations[Final] = "true";
         return new V1KvSnapshot { Metadata = metadata, Spec = snapshot.Spec, Status = status };
 
         static Dictionary<string, string> Only(IDictionary<string, string>? all, IEnumerable<string> keys) =>
