@@ -13,6 +13,8 @@ namespace Kv.Operator.Access.Credentials;
 /// certificates, and they grant nothing until the cluster's owner creates the users.</summary>
 internal static class GeneratedLogins
 {
+    public const string Root = "root";
+
     private const int PasswordLength = 48;
 
     public static bool AreUsed(ClusterLayout layout) => layout.Spec.Auth?.SecretName is null &&

@@ -26,7 +26,7 @@ internal static class RootNote
     {
         V1ObjectMeta metadata = layout.OwnedMetadata(GeneratedLogins.RootSecret(layout));
         metadata.Annotations[Names.RootLogin] = Offer;
-        V1Secret secret = await GeneratedLogins.CreateAsync(client, metadata, "root", token);
+        V1Secret secret = await GeneratedLogins.CreateAsync(client, metadata, GeneratedLogins.Root, token);
         if (decides)
             await WriteAsync(client, secret, Unformed, Applied, token);
     }

@@ -10,7 +10,7 @@ namespace Kv.Operator.Access.Users;
 /// on.</summary>
 internal sealed record OwnUsers((string User, string Password) Operator, (string User, string Password) Jobs)
 {
-    public const string Root = "root";
+    public const string Root = GeneratedLogins.Root;
 
     /// <summary>Reads the logins of the operator and its Jobs from their Secrets.</summary>
     /// <param name="login">The login with which the operator calls the members now; null if it has none.</param>

@@ -14,8 +14,6 @@ internal static class OpeningVariables
     public const string Auth = "KV_INITIAL_AUTH";
     public const string Seal = "KV_START_SEALED";
 
-    private const string Root = "root";
-
     /// <summary>Whether the pod is the first member of a cluster that must begin with authentication on. A promoted
     /// standby keeps the users of its source until its seal is lifted.</summary>
     public static bool EnablesAuth(ClusterLayout layout, PodStart start, RecoveryRecord? recovery) =>
@@ -36,8 +34,8 @@ internal static class OpeningVariables
 
         // If the operator or its Jobs log in as root, their own Secret decides root's password. The member can do
         // without the Jobs' Secret, so a problem with that must not hold up a restore.
-        LoginSecret root = user == Root ? own : LoginSecret.OfJobs(layout)!;
-        if (root.IsGenerated || root.Read(await GetAsync(root))?.User != Root)
+        LoginSecret root = user == GeneratedLogins.Root ? own : LoginSecret.OfJobs(layout)!;
+        if (root.IsGenerated || root.Read(await GetAsync(root))?.User != GeneratedLogins.Root)
         {
             root = new LoginSecret(GeneratedLogins.RootSecret(layout));
             await RootNote.PrepareSecretAsync(client, layout, BeginsWithOwnRoot(layout, observed), token);
