@@ -1,4 +1,8 @@
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
+using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Tests.Charts;
 using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Sandbox;
@@ -49,16 +53,35 @@ public sealed partial class ExampleTests(ApiServerFixture api) : IClassFixture<A
 
         await api.ClustersDefinedAsync();
         string space = await api.NamespaceAsync();
-        (int code, string output, string error) = await api.Kubectl.TryAsync(
-            ["apply", "--dry-run=server", "--validate=strict", "--namespace", space, "-f", "-"], Whole(yaml));
+        string[] apply = ["apply", "--dry-run=server", "--validate=strict", "--namespace", space, "-o", "json"];
+        (int code, string output, string error) = await api.Kubectl.TryAsync([.. apply, "-f", "-"], Whole(yaml));
         Assert.True(code == 0, $"{document}: {output}{error}");
         Assert.DoesNotContain("unknown field", output + error, StringComparison.Ordinal);
+
+        JsonNode stored = JsonNode.Parse(output)!;
+        foreach (JsonNode? each in stored["items"]?.AsArray() ?? [stored])
+        {
+            if ((string?)each!["kind"] == ResourceKinds.Cluster)
+                MustBeClosed(KubernetesJson.Deserialize<V1KvCluster>(each.ToJsonString()));
+        }
     }
 
     [Fact]
     public void There_are_examples() => Assert.InRange(Examples.Count, 8, 80);
 
     public void Dispose() => _folder.Dispose();
+
+    /// <summary>Each port requires credentials, as in the clusters that the outsider tries on real nodes, unless the
+    /// example asks for plain text.</summary>
+    private static void MustBeClosed(V1KvCluster cluster)
+    {
+        TlsSpec? asked = cluster.Spec.Tls;
+        KvClusterSpec spec = SecuritySettings.SpecOf(cluster);
+        bool needsCredentials = spec.Tls?.Client is { } client &&
+            (client.RequireClientCertificate == true || spec.Auth?.Enabled == true);
+        Assert.True(needsCredentials || asked?.Client is { Enabled: false } or { AllowPlainText: true });
+        Assert.True(spec.Tls?.Peer is not null || asked?.Peer?.Enabled == false);
+    }
 
     /// <summary>Returns the KvCluster that the values give on top of the production values.</summary>
     private async Task<string> RenderClusterAsync(string yaml)
