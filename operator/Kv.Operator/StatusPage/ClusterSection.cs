@@ -8,13 +8,17 @@ using Kvoperator;
 
 namespace Kv.Operator.StatusPage;
 
-/// <summary>Renders one cluster's section of the status page: its state, current operation, members, snapshots and
-/// conditions.</summary>
+/// <summary>Renders one cluster's section of the status page: its problems, current operation, members, snapshots
+/// and conditions.</summary>
 /// <param name="history">The samples of the cluster's size and writes, for the charts.</param>
 /// <param name="isAlone">Whether this is the only cluster on the page. The section then starts expanded. Otherwise it
 /// starts collapsed to one row.</param>
 internal sealed class ClusterSection(
-    ClusterRow row, IReadOnlyList<RecordedEvent> events, IReadOnlyList<ClusterSample> history, bool isAlone)
+    ClusterRow row,
+    IReadOnlyList<V1KvSnapshot> snapshots,
+    IReadOnlyList<RecordedEvent> events,
+    IReadOnlyList<ClusterSample> history,
+    bool isAlone)
 {
     private readonly KvClusterStatus _status = row.Cluster.Status ?? new KvClusterStatus();
 
@@ -31,23 +35,21 @@ internal sealed class ClusterSection(
     /// <param name="prefixes">The key prefixes that take the most space in the cluster.</param>
     public Markup Write(IReadOnlyList<PrefixRow> prefixes)
     {
-        Markup open = isAlone ? Markup.Of($" open data-attention") : Markup.Empty;
-        IEnumerable<Markup> warnings = row.Warnings.Select(each =>
-            Markup.Of($"""<p class="warning"><strong>{each.Label}.</strong> {each.Message}</p>"""));
+        Markup open = isAlone ? Markup.Of($" open") : Markup.Empty;
         return Markup.Of(
             $"""
             <article class="cluster {ClusterStates.LookOf(row.State)}" aria-labelledby="{Id}">
             <details id="{Id}-body"{open}>{row.Write(Id)}
-            {Activity()}{warnings}{HistoryCharts.Write(history)}{Facts()}{Members()}{EtcdMembers()}{Prefixes(prefixes)}
-            {new SnapshotTable(Id, Name, row.Snapshots).Write()}{Events()}{Conditions()}</details>
+            {ProblemList.Write(_status.Problems)}{Activity()}{HistoryCharts.Write(history)}{Facts()}{Members()}
+            {EtcdMembers()}{Prefixes(prefixes)}{new SnapshotTable(Id, Cluster, snapshots).Write()}{Events()}
+            {Conditions()}</details>
             </article>
 
             """);
     }
 
     /// <summary>Renders the status page's table of the key prefixes that take the most space in the cluster, or nothing
-    /// if none are known. A prefix is shown in its masked form if it has one, because the page needs no
-    /// login.</summary>
+    /// if none are known.</summary>
     private Markup Prefixes(IReadOnlyList<PrefixRow> prefixes) => prefixes.Count == 0
         ? Markup.Empty
         : Tables.Of(
@@ -56,7 +58,7 @@ internal sealed class ClusterSection(
             ["Prefix", "Keys", "Size", "History"],
             prefixes.Select(each => new[]
             {
-                DisplayFormat.Code(each.Prefix),
+                Markup.Of($"""<code class="prefix">{each.Prefix}</code>"""),
                 Markup.Of($"{each.Keys}"),
                 Markup.Of($"{DisplayFormat.Bytes(each.Bytes)}"),
                 Markup.Of($"{DisplayFormat.Bytes(each.HistoryBytes)}"),
@@ -83,29 +85,19 @@ internal sealed class ClusterSection(
     private Markup Activity()
     {
         if (row.State == ClusterState.New)
-            return Markup.Of($"""<p class="doing">The operator has not reconciled this cluster yet.</p>""");
+            return Markup.Of($"""<p class="doing">The operator has not checked this cluster yet.</p>""");
         Markup since = _status.Operation?.StartedAt is { } started
             ? Markup.Of($""" <span class="since">(started {DisplayFormat.Time(started)})</span>""")
             : Markup.Empty;
         string phase = Cluster.DeletionTimestamp() is null ? _status.Phase ?? "" : "Deleting";
-        Markup why = string.IsNullOrEmpty(_status.Message) ? Markup.Empty : Markup.Of($" {_status.Message}");
+        bool isListed = _status.Problems?.Any(problem => problem.Message == _status.Message) == true;
+        string why = isListed || string.IsNullOrEmpty(_status.Message) ? "" : $": {_status.Message}";
         return Markup.Of(
             $"""
-            <div class="doing"><p><strong>{phase}</strong>{since}:{why}</p>
-            {Problem()}{Upgrade()}{Recovery()}{Adoption()}</div>
+            <div class="doing"><p><strong>{phase}</strong>{since}{why}</p>
+            {Upgrade()}{Recovery()}{Adoption()}</div>
 
             """);
-    }
-
-    /// <summary>Renders the condition that explains why the cluster is in a bad state, or nothing if there is no such
-    /// condition. The reason is shown verbatim, so that users can look it up in docs/troubleshooting.md.</summary>
-    private Markup Problem()
-    {
-        if (ClusterStates.CauseOf(Cluster) is not { } condition)
-            return Markup.Empty;
-        Markup message = condition.Message == _status.Message ? Markup.Empty : Markup.Of($": {condition.Message}");
-        Markup when = DisplayFormat.Time(condition.LastTransitionTime);
-        return Markup.Of($"""<p class="why">Reason <code>{condition.Reason}</code>, reported {when}{message}</p>""");
     }
 
     /// <summary>Renders the status page's progress bar for a version upgrade, which counts the members that have the
@@ -157,7 +149,7 @@ internal sealed class ClusterSection(
         if (_status.Release is { } release)
             facts.Add(("Release", DisplayFormat.Text(release)));
         if (_status.Archive is { From: { } from, Until: { } until })
-            facts.Add(("Restorable", Markup.Of($"from {DisplayFormat.Time(from)} to {DisplayFormat.Time(until)}")));
+            facts.Add(("Archive", Markup.Of($"from {DisplayFormat.Time(from)} to {DisplayFormat.Time(until)}")));
         if (Cluster.Spec.Snapshots is not null)
         {
             facts.Add(("Last successful snapshot", DisplayFormat.Time(_status.Snapshots?.LastSuccess)));
@@ -188,7 +180,7 @@ internal sealed class ClusterSection(
         return Tables.Of(
             $"{Id}-foreign",
             $"Original etcd members of {Name}",
-            ["Name", "Role", "Healthy", "Version", "Peer URL"],
+            ["Name", "Role", "Serving", "Version", "Peer URL"],
             members.Select(member => new[]
             {
                 DisplayFormat.Text(member.Name ?? member.Id),

@@ -33,12 +33,20 @@ internal static class DisplayFormat
     /// <summary>Formats a size for the status page in binary units, such as "1.5 GiB" or "512 MiB".</summary>
     public static string Bytes(long bytes)
     {
-        double value = bytes;
-        int unit = 0;
-        for (; value >= 1024 && unit < Units.Length - 1; unit++)
-            value /= 1024;
-        string format = unit == 0 || value >= 100 ? "0" : "0.0";
-        return $"{value.ToString(format, CultureInfo.InvariantCulture)} {Units[unit]}";
+        (double value, string unit) = Scale(bytes);
+        string format = bytes < 1024 || value >= 100 ? "0" : "0.0";
+        return $"{value.ToString(format, CultureInfo.InvariantCulture)} {unit}";
+    }
+
+    /// <summary>Formats a member's size from the status with two significant digits, such as "about 410 MiB". The
+    /// status follows a size only to within 10% or 64 KiB, so more digits would contradict the chart.</summary>
+    public static string RoughBytes(long bytes)
+    {
+        if (bytes < 1 << 20)
+            return "under 1 MiB";
+        (double value, string unit) = Scale(bytes);
+        double rounded = value >= 100 ? Math.Round(value / 10) * 10 : Math.Round(value, value >= 10 ? 0 : 1);
+        return string.Create(CultureInfo.InvariantCulture, $"about {rounded} {unit}");
     }
 
     public static Markup YesOrNo(bool? answer, string yes, string no) => answer switch
@@ -47,4 +55,13 @@ internal static class DisplayFormat
         false => Markup.Of($"""<span class="no">{StatusIcons.Bad}{no}</span>"""),
         null => Nothing,
     };
+
+    private static (double Value, string Unit) Scale(long bytes)
+    {
+        double value = bytes;
+        int unit = 0;
+        for (; value >= 1024 && unit < Units.Length - 1; unit++)
+            value /= 1024;
+        return (value, Units[unit]);
+    }
 }

@@ -19,8 +19,16 @@ internal static class HistoryCharts
             $"""
             <div class="charts">{Chart("Size", samples, each => each.Bytes, bytes => DisplayFormat.Bytes((long)bytes))}
             {Chart("Writes", samples, each => each.WritesPerSecond, rate => $"{Round(rate)}/s")}
-            {Chart("Write latency", samples, each => each.WriteSeconds, time => $"{Round(time * 1000)} ms")}</div>
+            {Chart("Write latency", samples, each => each.WriteSeconds, time => $"{Round(time * 1000)} ms")}
+            <p class="period">{Period(samples)}</p></div>
             """);
+
+    /// <summary>Says which time the charts cover. The samples are only in memory, so they cover less than an hour after
+    /// a restart of the operator or a change of its leader.</summary>
+    private static Markup Period(IReadOnlyList<ClusterSample> samples) =>
+        samples[^1].At - samples[0].At >= ClusterHistory.Length - (2 * ClusterHistory.Interval)
+            ? Markup.Of($"The charts show the last hour.")
+            : Markup.Of($"Measuring began {DisplayFormat.Time(samples[0].At.UtcDateTime)}.");
 
     /// <summary>Renders one small SVG line chart of the last hour for the status page, with the latest and the highest
     /// value as text. The newest sample is at the right edge.</summary>
@@ -45,14 +53,14 @@ internal static class HistoryCharts
             previousAt = sample.At;
         }
 
-        string last = read(samples[^1]) is { } value ? show(value) : "none";
-        string highest = peak is null ? "none" : $"peak {show(peak.Value)}";
+        Markup last = DisplayFormat.Text(read(samples[^1]) is { } value ? show(value) : null);
+        string highest = peak is null ? "not measured yet" : $"peak {show(peak.Value)}";
         return Markup.Of(
             $"""
             <figure><figcaption>{name} <b>{last}</b></figcaption>
             <svg aria-hidden="true" viewBox="0 0 {Width + Margin} {Height}" preserveAspectRatio="none">
             <path d="{line.ToString()}"/></svg>
-            <p>{highest} in the last hour</p></figure>
+            <p>{highest}</p></figure>
             """);
     }
 

@@ -7,7 +7,7 @@ namespace Kv.Operator.StatusPage;
 /// <summary>Renders the table of a cluster's members.</summary>
 internal sealed class MemberTable(V1KvCluster cluster)
 {
-    private static readonly string[] Columns = ["Member", "Role", "Healthy", "Version", "Database", "Node", "State"];
+    private static readonly string[] Columns = ["Member", "Role", "Serving", "Version", "Database", "Node", "State"];
 
     public Markup Write(string id, string caption, IList<KvMemberStatus> members) =>
         Tables.Of(id, caption, Columns, members.Select(Row));
@@ -30,10 +30,10 @@ internal sealed class MemberTable(V1KvCluster cluster)
     {
         if (member.DbSize is not { } size)
             return DisplayFormat.Nothing;
-        string inUse = member.DbSizeInUse is { } used ? $", {DisplayFormat.Bytes(used)} in use" : "";
+        string inUse = member.DbSizeInUse is { } used ? $", {DisplayFormat.RoughBytes(used)} in use" : "";
         if (Quota() is not { } quota)
-            return Markup.Of($"{DisplayFormat.Bytes(size)}{inUse}");
-        string sizeOfQuota = $"{DisplayFormat.Bytes(size)} of {DisplayFormat.Bytes(quota)}";
+            return Markup.Of($"{DisplayFormat.RoughBytes(size)}{inUse}");
+        string sizeOfQuota = $"{DisplayFormat.RoughBytes(size)} of {DisplayFormat.Bytes(quota)}";
         return Markup.Of(
             $"""
             <meter min="0" max="{quota}" low="{quota / 10 * 8}" high="{quota / 10 * 9}" optimum="0" value="{size}"

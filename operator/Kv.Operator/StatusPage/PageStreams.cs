@@ -14,8 +14,9 @@ internal sealed class PageStreams(PageCache feed, TimeProvider time, Cancellatio
 {
     public const int StreamsMax = 32;
 
-    /// <summary>The interval of keep-alive comments, which stop proxies from closing an idle stream.</summary>
-    public static readonly TimeSpan KeepAlive = TimeSpan.FromSeconds(15);
+    /// <summary>The time after which an idle stream gets an event, so that the page can tell a quiet operator from a
+    /// dead connection. It must be well below <see cref="PageView.SilenceMax"/>.</summary>
+    public static readonly TimeSpan KeepAlive = TimeSpan.FromSeconds(4);
 
     private const string RetrySeconds = "15";
 
@@ -58,7 +59,7 @@ internal sealed class PageStreams(PageCache feed, TimeProvider time, Cancellatio
     }
 
     /// <summary>Sends the changed sections of the status page to one browser, at most once a second, until the token is
-    /// canceled. If nothing changes, a keep-alive comment is sent from time to time.</summary>
+    /// canceled. If nothing changes, a keep-alive event is sent from time to time.</summary>
     private async Task StreamEventsAsync(HttpContext context, CancellationToken cancellationToken)
     {
         var sentHashes = new Dictionary<string, string>();
@@ -93,13 +94,18 @@ internal sealed class PageStreams(PageCache feed, TimeProvider time, Cancellatio
     }
 
     /// <summary>Builds a server-sent event with the status page's sections that have changed since the stream's last
-    /// event, and records their hashes in <paramref name="sentHashes"/>. If nothing has changed, returns an SSE
-    /// comment, which keeps the connection alive.</summary>
+    /// event, and records their hashes in <paramref name="sentHashes"/>. If nothing has changed, returns a
+    /// keep-alive event.</summary>
     private static string MessageOf(PageView view, Dictionary<string, string> sentHashes)
     {
+        // An operator that is still loading sends only a comment, which scripts do not see. An open page therefore
+        // keeps its clusters, and its notice that they may be out of date.
+        if (!view.IsComplete)
+            return ":\n\n";
+
         PageView.Part[] changed = [.. view.Parts.Where(part => sentHashes.GetValueOrDefault(part.Id) != part.Hash)];
         if (changed.Length == 0 && sentHashes.Count == view.Parts.Count)
-            return ":\n\n";
+            return "event: alive\ndata:\n\n";
 
         sentHashes.Clear();
         foreach (PageView.Part part in view.Parts)

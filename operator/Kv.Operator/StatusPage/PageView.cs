@@ -16,9 +16,15 @@ internal sealed class PageView
 
     private const string Summary = "summary";
 
-    private PageView(IReadOnlyList<Part> parts) => Parts = parts;
+    /// <summary>If an open page receives nothing for this long, it says that it may be out of date.</summary>
+    public static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(15);
+
+    private PageView(IReadOnlyList<Part> parts, bool isComplete) => (Parts, IsComplete) = (parts, isComplete);
 
     public IReadOnlyList<Part> Parts { get; }
+
+    /// <summary>False while the operator is still loading the list of clusters.</summary>
+    public bool IsComplete { get; }
 
     /// <summary>Renders the sections of the status page: a summary, and then one section for each cluster, the most
     /// urgent first. Only a limited number of clusters is shown.</summary>
@@ -29,19 +35,23 @@ internal sealed class PageView
         ILookup<string, RecordedEvent> events = data.Events.ToLookup(each => each.Regarding.Uid);
         ClusterRow[] rows =
         [
-            .. data.Clusters.Select(each => new ClusterRow(each, [.. snapshots[(each.Namespace(), each.Name())]]))
-                .OrderBy(row => row.Rank)
+            .. data.Clusters.Select(each => new ClusterRow(each))
+                .OrderBy(row => row.State)
                 .ThenBy(row => row.Cluster.Namespace(), StringComparer.Ordinal)
                 .ThenBy(row => row.Cluster.Name(), StringComparer.Ordinal).Take(ClustersMax),
         ];
         var summary = new SummarySection(data, rows.Length);
-        return new PageView([new Part(Summary, "", summary.Write()), .. rows.Select(PartOf)]);
+        return new PageView([new Part(Summary, "", summary.Write()), .. rows.Select(PartOf)], data.AreCachesFilled);
 
         Part PartOf(ClusterRow row)
         {
             V1KvCluster cluster = row.Cluster;
-            var section =
-                new ClusterSection(row, [.. events[cluster.Uid()]], data.History(cluster), isAlone: rows.Length == 1);
+            var section = new ClusterSection(
+                row,
+                [.. snapshots[(cluster.Namespace(), cluster.Name())]],
+                [.. events[cluster.Uid()]],
+                data.History(cluster),
+                isAlone: rows.Length == 1);
             return new Part(
                 $"{cluster.Namespace()}/{cluster.Name()}",
                 ClusterStates.TextOf(row.State),
@@ -64,7 +74,9 @@ internal sealed class PageView
         {PageAssets.Style}
         </head>
         <body>
-        <header class="top"><h1>KvOperator</h1><p id="live"></p></header>
+        <header class="top"><h1>KvOperator</h1>
+        <p id="live" data-silence-ms="{(long)SilenceMax.TotalMilliseconds}"></p></header>
+        <p id="notice" role="alert"></p>
         <p id="news" class="unseen" role="status"></p>
         <main id="parts">
         {Parts.Select(part => part.Element)}</main>
@@ -81,7 +93,7 @@ internal sealed class PageView
         private const int HashBytes = 9;
 
         /// <summary>Wraps a section's HTML in an element that has the section's ID and a hash of its content, by which
-        /// the page's script finds and replaces changed sections.</summary>
+        /// the page's script finds and updates changed sections.</summary>
         /// <param name="id">Identifies the section each time the status page is built.</param>
         /// <param name="news">A text that screen readers announce whenever the text changes. The text may be
         /// empty.</param>

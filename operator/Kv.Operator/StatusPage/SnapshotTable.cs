@@ -7,9 +7,8 @@ namespace Kv.Operator.StatusPage;
 /// <summary>Renders a table of up to five of a cluster's snapshots: first the unfinished snapshots, and then the newest
 /// finished snapshots.</summary>
 /// <param name="id">The HTML ID of the cluster's section.</param>
-/// <param name="cluster">The cluster's display name.</param>
-/// <param name="snapshots">All snapshots of the cluster.</param>
-internal sealed class SnapshotTable(string id, string cluster, IReadOnlyList<V1KvSnapshot> snapshots)
+/// <param name="snapshots">All snapshots that name the cluster, including those of a deleted one of that name.</param>
+internal sealed class SnapshotTable(string id, V1KvCluster cluster, IReadOnlyList<V1KvSnapshot> snapshots)
 {
     private const int RowsMax = 5;
 
@@ -28,14 +27,13 @@ internal sealed class SnapshotTable(string id, string cluster, IReadOnlyList<V1K
                 .ThenBy(snapshot => snapshot.Name(), StringComparer.Ordinal).Take(RowsMax),
         ];
         int omitted = snapshots.Count - shown.Length;
-        string caption = omitted == 0
-            ? $"Snapshots of {cluster}"
-            : $"Snapshots of {cluster}: {shown.Length} of {snapshots.Count}";
+        string count = omitted == 0 ? "" : $": {shown.Length} of {snapshots.Count}";
+        string caption = $"Snapshots of {cluster.Namespace()}/{cluster.Name()}{count}";
         return Tables.Of($"{id}-snapshots", caption, Columns, shown.Select(Row));
     }
 
     /// <summary>Renders the cells of one snapshot's row on the status page.</summary>
-    private static Markup[] Row(V1KvSnapshot snapshot)
+    private Markup[] Row(V1KvSnapshot snapshot)
     {
         KvSnapshotStatus status = snapshot.Status ?? new KvSnapshotStatus();
         string phase = status.Phase ?? SnapshotReport.Pending;
@@ -52,11 +50,12 @@ internal sealed class SnapshotTable(string id, string cluster, IReadOnlyList<V1K
         };
         Markup locationOrMessage =
             phase == SnapshotReport.Done ? DisplayFormat.Code(status.Location) : DisplayFormat.Text(status.Message);
+        string origin = WhenOf(snapshot) < cluster.CreationTimestamp() ? ", before this KvCluster was created" : "";
         return
         [
             DisplayFormat.Text(snapshot.Name()),
             shownPhase,
-            DisplayFormat.Time(WhenOf(snapshot)),
+            Markup.Of($"{DisplayFormat.Time(WhenOf(snapshot))}{origin}"),
             status.Revision is { } revision ? Markup.Of($"{revision}") : DisplayFormat.Nothing,
             status.Size is { } size ? Markup.Of($"{DisplayFormat.Bytes(size)}") : DisplayFormat.Nothing,
             DisplayFormat.YesOrNo(status.Verified, "yes", "no"),

@@ -24,9 +24,9 @@ internal static class StatusIcons
     public static Markup Of(ClusterState state) => state switch
     {
         ClusterState.Healthy => Good,
-        ClusterState.Down or ClusterState.Full => Bad,
-        ClusterState.Degraded => Triangle,
-        ClusterState.Invalid => Square,
+        ClusterState.ActNow => Bad,
+        ClusterState.ActToday => Triangle,
+        ClusterState.ActSoon => Square,
         ClusterState.Working => Turn,
         ClusterState.Paused => Bars,
         ClusterState.Hibernated => Moon,

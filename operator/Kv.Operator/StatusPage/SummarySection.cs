@@ -1,4 +1,5 @@
 using Kv.Operator.Api;
+using Kv.Operator.Clusters.Model;
 
 namespace Kv.Operator.StatusPage;
 
@@ -49,8 +50,8 @@ internal sealed class SummarySection(PageData data, int shown)
             """);
     }
 
-    /// <summary>Renders the status page's totals: the number of clusters and of healthy members, and a badge with the
-    /// number of clusters in each state. Renders nothing if there are no clusters.</summary>
+    /// <summary>Renders the status page's totals: the number of clusters, of those with problems and of serving
+    /// members, and a badge with the number of clusters in each state. Renders nothing without clusters.</summary>
     private Markup Counts()
     {
         if (data.Clusters.Count == 0)
@@ -62,12 +63,13 @@ internal sealed class SummarySection(PageData data, int shown)
             {ClusterStates.TextOf(state)}</li>
 
             """));
-        int healthyCount = data.Clusters.Sum(cluster => MembersOf(cluster).Count(member => member.Healthy == true));
+        int withProblems = counts.Where(each => ClusterStates.NeedsAttention(each.Key)).Sum(each => each.Value);
+        int serving = data.Clusters.Sum(cluster => MembersOf(cluster).Count(member => member.Healthy == true));
         int members = data.Clusters.Sum(cluster => MembersOf(cluster).Count);
         string clusters = data.Clusters.Count == 1 ? "cluster" : "clusters";
         return Markup.Of(
             $"""
-            <p>{data.Clusters.Count} {clusters}, {healthyCount} of {members} members healthy.</p>
+            <p>{data.Clusters.Count} {clusters}, {withProblems} with problems. {serving} of {members} members serve.</p>
             <ul class="counts">{lines}</ul>
             """);
     }
@@ -108,5 +110,5 @@ internal sealed class SummarySection(PageData data, int shown)
     }
 
     private static IList<KvMemberStatus> MembersOf(V1KvCluster cluster) =>
-        ClusterStates.Of(cluster) == ClusterState.Hibernated ? [] : cluster.Status?.Members ?? [];
+        cluster.Status?.Phase == nameof(ProgressReason.Hibernated) ? [] : cluster.Status?.Members ?? [];
 }

@@ -183,7 +183,7 @@ public sealed class FleetTests(ITestOutputHelper output) : IAsyncLifetime
         {
             await PassAsync(TimeSpan.FromSeconds(30));
             using HttpResponseMessage? page = await running.GetAsync("/");
-            string healthy = $"{3 * Clusters} of {3 * Clusters} members healthy.";
+            string healthy = $"{3 * Clusters} of {3 * Clusters} members serve.";
             Assert.Contains(healthy, await page!.Content.ReadAsStringAsync(), StringComparison.Ordinal);
             requests = await running.SumAsync(Requests) - before;
         }

@@ -49,6 +49,9 @@ public sealed class BrowserTab : IAsyncDisposable
         })
         """);
 
+    /// <summary>Brings the tab to the front, which hides the others.</summary>
+    public Task ShowAsync() => _page.BringToFrontAsync();
+
     public Task PressAsync(string key) => _page.Keyboard.PressAsync(key);
 
     /// <summary>Takes a PNG screenshot of the viewport or the whole page.</summary>

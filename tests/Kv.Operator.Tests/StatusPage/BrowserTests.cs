@@ -46,6 +46,12 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>
         })()
         """;
 
+    private const string ScrollingTables =
+        """
+        [...document.querySelectorAll('.scroll')].filter(each => each.scrollWidth > each.clientWidth)
+          .map(each => each.id)
+        """;
+
     public static TheoryData<string> Scenes => [.. PageSamples.All.Keys];
 
     [Theory]
@@ -62,22 +68,16 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>
 
             string read = (string)(await tab.EvaluateAsync("document.body.innerText"))!;
             Assert.Contains(says, read, StringComparison.Ordinal);
-            await tab.EvaluateAsync("document.querySelectorAll('details').forEach(each => each.open = true)");
-            Assert.Empty((await tab.EvaluateAsync(FaintTexts))!.AsArray());
-            await tab.EvaluateAsync("document.querySelectorAll('details').forEach(each => each.open = " +
-                "'attention' in each.dataset)");
             byte[] picture = await KeepAsync(tab, $"{name}-{(isDark ? "dark" : "light")}");
             (int width, int height, int lines) = Picture.Read(picture);
             Assert.Equal((Width, Height), (width, height));
             Assert.True(lines > 50, $"{lines} lines of the picture differ.");
+            await tab.EvaluateAsync("document.querySelectorAll('details').forEach(each => each.open = true)");
+            Assert.Empty((await tab.EvaluateAsync(FaintTexts))!.AsArray());
+            Assert.DoesNotContain("-prefixes", $"{await tab.EvaluateAsync(ScrollingTables)}", StringComparison.Ordinal);
 
             await tab.ResizeAsync(Narrow, Height);
-            await tab.EvaluateAsync("document.querySelectorAll('details').forEach(each => each.open = true)");
-            Assert.Empty((await tab.EvaluateAsync(
-                """
-                [...document.querySelectorAll('.scroll')].filter(each => each.scrollWidth > each.clientWidth)
-                  .map(each => each.id)
-                """))!.AsArray());
+            Assert.Empty((await tab.EvaluateAsync(ScrollingTables))!.AsArray());
             int needed = (int)(await tab.EvaluateAsync("document.documentElement.scrollWidth"))!;
             Assert.True(needed <= Narrow, $"{name} is {needed} wide.");
             await KeepAsync(tab, $"{name}-{(isDark ? "dark" : "light")}-narrow");
@@ -109,7 +109,7 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>
         {
             Clusters = [PageSamples.Degraded(PageSamples.Healthy("demo")), PageSamples.Healthy("other")],
         });
-        await tab.UntilAsync("document.querySelector('[data-part=\"data/demo\"] .badge')?.textContent === 'Degraded'");
+        await tab.UntilAsync("document.querySelector('[data-part=\"data/demo\"] .badge').textContent === 'Act today'");
 
         JsonNode seen = (await tab.EvaluateAsync(
             """
@@ -125,7 +125,7 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>
         Assert.True((bool?)seen["marked"]);
         Assert.Equal("c-data.demo-body c-data.demo-more", (string?)seen["open"]);
         Assert.Equal("c-data.demo-brief", (string?)seen["focused"]);
-        Assert.Contains("data/demo: Degraded", (string)seen["news"]!, StringComparison.Ordinal);
+        Assert.Contains("data/demo: Act today", (string)seen["news"]!, StringComparison.Ordinal);
 
         site.Show(new PageData());
         await tab.UntilAsync("document.body.innerText.includes('There are no clusters yet')");

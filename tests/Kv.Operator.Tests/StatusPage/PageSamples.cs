@@ -3,6 +3,7 @@ using Kv.Kubernetes.Events;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Observing.Trends;
 using Kv.Operator.StatusPage;
+using Kvoperator;
 
 namespace Kv.Operator.Tests.StatusPage;
 
@@ -19,23 +20,24 @@ internal static class PageSamples
             ["empty"] = (new PageData { Leads = true, DefaultVersion = "3.7.1" }, "There are no clusters yet"),
             ["healthy"] = (Of(Healthy("demo")), "Healthy"),
             ["degraded"] = (Of(Degraded(Healthy("demo"))), "MemberDown"),
-            ["no-quorum"] = (Of(WithoutQuorum(Healthy("demo"))), "No quorum"),
+            ["no-quorum"] = (Of(WithoutQuorum(Healthy("demo"))), "Act now"),
             ["snapshot"] = (Of(Healthy("demo"), Running("demo"), Done("demo", 6), Failed("demo", 7)), "Running"),
             ["upgrade"] = (Of(Upgrading(Healthy("demo"))), "Upgrade from 3.6.4 to 3.7.1"),
             ["adoption"] = (Of(Adopting(Healthy("heir"))), "Adoption of an etcd cluster"),
             ["recovery"] = (Of(Recovering(Healthy("demo"))), "survivor=demo-2"),
-            ["invalid"] = (Of(Invalid(Healthy("demo"))), "Invalid spec"),
+            ["invalid"] = (Of(Invalid(Healthy("demo"))), "is no size"),
             ["paused"] = (Of(Paused(Healthy("demo"))), "Paused"),
-            ["fresh"] = (Of(Fresh("demo")), "Not reconciled yet"),
+            ["fresh"] = (Of(Fresh("demo")), "Not checked"),
             ["deleting"] = (Of(Deleting(Healthy("demo"))), "In progress"),
             ["hostile"] = (Of(Hostile(Healthy("demo"))), "onerror"),
             ["open"] = (Of(Open(Healthy("demo"))), "can read all data"),
             ["full"] = (Of(Full(Healthy("demo"))) with { History = _ => Hour() }, "peak 1,500/s"),
+            ["prefixes"] = (Of(Healthy("demo")) with { Prefixes = _ => Prefixes() }, "/orders/"),
             ["hibernated"] = (Of(Hibernated(Healthy("demo"))), "Hibernated"),
             ["two-sites"] = (Of(Following(Healthy("demo"))), "Standby"),
             ["fifty"] = (Fifty(), "50 clusters"),
             ["events"] = (Of(Degraded(Healthy("demo"))) with { Events = [Event("demo", 2)] }, "Restarting pod demo-2."),
-            ["many"] = (Many(), "No quorum"),
+            ["many"] = (Many(), "Act now"),
         };
 
     public static PageData Of(V1KvCluster cluster, params V1KvSnapshot[] snapshots) => new()
@@ -54,6 +56,7 @@ internal static class PageSamples
         {
             Phase = "Running",
             Message = "The cluster is healthy and matches its spec.",
+            Attention = "None",
             Version = "3.7.1",
             ClusterId = "8d4c7f2a91be03d5",
             DefaultQuota = 8L << 30,
@@ -89,7 +92,7 @@ internal static class PageSamples
         Operate(cluster, "Repairing", Now.AddMinutes(-2));
         Set(cluster, "Ready", "False", "Repairing");
         Set(cluster, "Degraded", "True", "MemberDown", "demo-2 is unhealthy.");
-        return cluster;
+        return With(cluster, "MemberDown", Urgencies.Today, "demo-2 is unhealthy.");
     }
 
     public static V1KvCluster WithoutQuorum(V1KvCluster cluster)
@@ -100,6 +103,15 @@ internal static class PageSamples
         cluster.Status.Message = "The cluster has lost quorum. Unavailable members: demo-1, demo-2.";
         Set(cluster, "Available", "False", "QuorumLost", cluster.Status.Message);
         Set(cluster, "Ready", "False", "QuorumLost");
+        return With(cluster, "QuorumLost", Urgencies.Now, cluster.Status.Message);
+    }
+
+    /// <summary>Adds a problem, which must not be more urgent than those that the cluster already has.</summary>
+    public static V1KvCluster With(V1KvCluster cluster, string reason, string urgency, string message)
+    {
+        KvProblem problem = new() { Reason = reason, Urgency = urgency, Message = message, Advice = $"Fix {reason}." };
+        cluster.Status.Problems = [.. cluster.Status.Problems ?? [], problem];
+        cluster.Status.Attention = cluster.Status.Problems[0].Urgency;
         return cluster;
     }
 
@@ -110,7 +122,7 @@ internal static class PageSamples
         Message = "The Job demo-take is taking the snapshot.",
     });
 
-    private static V1KvSnapshot Done(string cluster, int number) => Snapshot(cluster, $"nightly-{number}", new()
+    public static V1KvSnapshot Done(string cluster, int number) => Snapshot(cluster, $"nightly-{number}", new()
     {
         Phase = "Done",
         Revision = 1_204_377,
@@ -134,18 +146,22 @@ internal static class PageSamples
             At = Now.AddMinutes(-1),
         };
 
-    private static V1KvCluster Open(V1KvCluster cluster)
-    {
-        Set(cluster, "Open", "True", "ClientPortOpen", "Anyone who can reach the client port can read all data.");
-        return cluster;
-    }
+    private static V1KvCluster Open(V1KvCluster cluster) =>
+        With(cluster, "ClientPortOpen", Urgencies.Soon, "Anyone who can reach the client port can read all data.");
+
+    /// <summary>Members send a mask with each prefix that their metrics must not name.</summary>
+    private static PrefixRow[] Prefixes() =>
+    [
+        new() { Prefix = "/orders/", MaskedPrefix = "(hidden)", Keys = 1200, Bytes = 3 << 20, HistoryBytes = 9 << 20 },
+        new() { Prefix = $"/{new string('x', 152)}/", Keys = 3, Bytes = 900 },
+    ];
 
     private static V1KvCluster Full(V1KvCluster cluster)
     {
         (cluster.Status.Phase, cluster.Status.Message) = ("Blocked", "The database is full, and writes fail.");
         Set(cluster, "Ready", "False", "StoreFull");
         Set(cluster, "Degraded", "True", "StoreFull", cluster.Status.Message);
-        return Open(cluster);
+        return Open(With(cluster, "StoreFull", Urgencies.Now, cluster.Status.Message));
     }
 
     private static V1KvCluster Hibernated(V1KvCluster cluster)
@@ -167,7 +183,7 @@ internal static class PageSamples
     }
 
     /// <summary>Has a burst of writes, and a gap without measurements.</summary>
-    private static ClusterSample[] Hour() =>
+    public static ClusterSample[] Hour() =>
     [
         .. Enumerable.Range(0, 60).Where(minute => minute is < 20 or > 24).Select(minute => new ClusterSample(
             Now.AddMinutes(minute - 60),
@@ -181,7 +197,8 @@ internal static class PageSamples
         Clusters =
         [
             .. Enumerable.Range(10, 42).Select(number => Healthy($"tenant-{number}")),
-            Open(Healthy("wiki")), Hibernated(Healthy("staging")), Healthy("unlucky"), Invalid(Healthy("typo")),
+            Open(Healthy("wiki")), Hibernated(Healthy("staging")), Invalid(Healthy("typo")),
+            With(Healthy("unlucky"), "SnapshotFailed", Urgencies.Today, "The snapshot nightly-7 has failed."),
             Upgrading(Healthy("control-plane")), Degraded(Healthy("demo")), Full(Healthy("sessions")),
             Open(WithoutQuorum(Healthy("zone-locks"))),
         ],
@@ -191,7 +208,7 @@ internal static class PageSamples
         DefaultVersion = "3.7.1",
     };
 
-    private static V1KvCluster Upgrading(V1KvCluster cluster)
+    public static V1KvCluster Upgrading(V1KvCluster cluster)
     {
         foreach (KvMemberStatus member in cluster.Status.Members!.Skip(1))
             member.Version = "3.6.4";
@@ -244,7 +261,7 @@ internal static class PageSamples
         (cluster.Status.Phase, cluster.Status.Message) = ("Invalid", "spec.storage.quota: 'plenty' is no size.");
         Set(cluster, "SpecValid", "False", "InvalidSpec", cluster.Status.Message);
         Set(cluster, "Ready", "False", "InvalidSpec");
-        return cluster;
+        return With(cluster, "InvalidSpec", Urgencies.Today, cluster.Status.Message);
     }
 
     private static V1KvCluster Paused(V1KvCluster cluster)
@@ -276,6 +293,8 @@ internal static class PageSamples
         Degraded(cluster);
         (cluster.Status.Phase, cluster.Status.Message, cluster.Status.Leader) = (Attack, Attack, Attack);
         (cluster.Status.Version, cluster.Status.ClusterId) = (Attack, Attack);
+        cluster.Status.Problems =
+            [new() { Reason = Attack, Urgency = Attack, Message = Attack, Advice = Attack }, new() { Reason = Attack }];
         foreach (V1Condition condition in cluster.Status.Conditions!)
             (condition.Reason, condition.Message) = (Attack, Attack + new string('x', 5000));
         foreach (KvMemberStatus member in cluster.Status.Members!)

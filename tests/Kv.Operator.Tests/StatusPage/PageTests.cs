@@ -138,16 +138,15 @@ public sealed partial class PageTests
     }
 
     [Fact]
-    public void Outages_stand_above_warnings_and_each_of_several_clusters_starts_as_one_row()
+    public void The_most_urgent_clusters_come_first_and_each_of_several_clusters_starts_as_one_row()
     {
         var view = PageView.Of(PageSamples.All["fifty"].Data);
-        string full = Write(PageSamples.All["full"].Data);
 
         Assert.Equal(
-            ["zone-locks", "sessions", "demo", "typo", "control-plane", "unlucky", "wiki", "staging", "tenant-10"],
+            ["sessions", "zone-locks", "demo", "typo", "unlucky", "wiki", "control-plane", "staging", "tenant-10"],
             view.Parts.Skip(1).Take(9).Select(part => part.Id["data/".Length..]));
         Assert.DoesNotMatch("<details[^>]* open", view.Write().ToString());
-        Assert.Matches("(?s)<code>StoreFull</code>.*class=\"warning\"", full);
+        Assert.Contains("50 clusters, 6 with problems.", $"{view.Parts[0].Element}", StringComparison.Ordinal);
     }
 
     [Fact]
@@ -161,7 +160,19 @@ public sealed partial class PageTests
 
         Assert.Contains("d=\"M120 45h0L124 24M240 3h0\"", html, StringComparison.Ordinal);
         Assert.Contains("d=\"M124 45h0M240 45h0\"", html, StringComparison.Ordinal);
-        Assert.Contains("Write latency <b>none</b>", html, StringComparison.Ordinal);
+        Assert.Contains("not measured yet", html, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(1, "Measuring began <time")]
+    [InlineData(20, "Measuring began <time")]
+    [InlineData(55, "The charts show the last hour.")]
+    public void The_charts_claim_only_the_time_that_was_measured(int samples, string period)
+    {
+        string html = $"{HistoryCharts.Write(PageSamples.Hour()[^samples..])}";
+
+        Assert.Contains(period, html, StringComparison.Ordinal);
+        Assert.Equal(samples == 55 ? 1 : 0, Count(html, "last hour"));
     }
 
     [Fact]
@@ -171,25 +182,6 @@ public sealed partial class PageTests
 
         Assert.Contains("is still loading", html, StringComparison.Ordinal);
         Assert.DoesNotContain("There are no clusters yet", html, StringComparison.Ordinal);
-    }
-
-    [Theory]
-    [InlineData("True", "True", "False", "QuorumServes", ClusterState.Healthy)]
-    [InlineData("False", "True", "True", "QuorumLost", ClusterState.Down)]
-    [InlineData("False", "True", "False", "Forming", ClusterState.Working)]
-    [InlineData("True", "False", "True", "QuorumServes", ClusterState.Invalid)]
-    [InlineData("True", "True", "True", "QuorumServes", ClusterState.Degraded)]
-    public void The_cluster_state_is_derived_from_the_conditions(
-        string available, string valid, string degraded, string reason, ClusterState state)
-    {
-        V1KvCluster cluster = PageSamples.Healthy("demo");
-        PageSamples.Set(cluster, "Available", available, reason);
-        PageSamples.Set(cluster, "SpecValid", valid, "R");
-        PageSamples.Set(cluster, "Degraded", degraded, "R");
-        if (state != ClusterState.Healthy)
-            PageSamples.Set(cluster, "Ready", "False", "R");
-
-        Assert.Equal(state, ClusterStates.Of(cluster));
     }
 
     [Fact]

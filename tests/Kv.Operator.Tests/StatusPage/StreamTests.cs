@@ -38,9 +38,9 @@ public sealed class StreamTests
         Assert.Equal(["summary", "data/demo", "data/other"], Texts(first["order"]));
         Assert.Equal(3, Texts(first["changed"]).Length);
         Assert.Equal(2, Texts(second["changed"]).Length); // the cluster and the summary
-        Assert.Contains("Degraded", Texts(second["changed"])[1], StringComparison.Ordinal);
+        Assert.Contains("Act today", Texts(second["changed"])[1], StringComparison.Ordinal);
         Assert.Equal(["summary", "data/other"], Texts(third["order"]));
-        Assert.Contains(" open ", Texts(third["changed"])[1], StringComparison.Ordinal); // the only cluster opens
+        Assert.Contains(" open>", Texts(third["changed"])[1], StringComparison.Ordinal); // the only cluster opens
     }
 
     [Fact]
@@ -61,15 +61,26 @@ public sealed class StreamTests
         Assert.Equal(1, site.Reads);
         time.Advance(PageCache.Pause);
         JsonNode message = await MessageAsync(stream);
-        Assert.Contains("Degraded", Texts(message["changed"])[1], StringComparison.Ordinal);
+        Assert.Contains("Act today", Texts(message["changed"])[1], StringComparison.Ordinal);
         Assert.Equal(2, site.Reads);
 
-        // Without further changes, the stream sends a keep-alive comment.
+        // Without further changes, the stream sends a keep-alive event.
         await time.WaitForTimerAsync(TimeSpan.FromSeconds(0.9), TimeSpan.FromSeconds(1.1));
         time.Advance(PageCache.Pause);
         await time.WaitForTimerAsync(PageStreams.KeepAlive - TimeSpan.FromSeconds(1), PageStreams.KeepAlive * 2);
         time.Advance(PageStreams.KeepAlive);
+        Assert.Equal(("event: alive", "data:"), (await LineAsync(stream), await LineAsync(stream)));
+    }
+
+    [Fact]
+    public async Task An_operator_that_is_still_loading_sends_no_event()
+    {
+        await using PageServer site = await PageServer.StartAsync(new PageData { AreCachesFilled = false });
+        using StreamReader stream = await OpenAsync(site);
+
         Assert.Equal(":", await LineAsync(stream));
+        site.Show(Two);
+        Assert.Equal(["summary", "data/demo", "data/other"], Texts((await MessageAsync(stream))["order"]));
     }
 
     [Fact]
@@ -165,7 +176,7 @@ public sealed class StreamTests
     private static async Task<StreamReader> OpenAsync(PageServer site) =>
         new(await site.Http.GetStreamAsync("/events").WaitAsync(Deadline), Encoding.UTF8);
 
-    /// <summary>Reads the next event, skipping keep-alive comments.</summary>
+    /// <summary>Reads the next event that has data.</summary>
     private static async Task<JsonNode> MessageAsync(StreamReader stream)
     {
         const string Data = "data: ";
