@@ -33,6 +33,7 @@ internal sealed class CommandTree
         [
             .. ReadingCommands.All, .. StoreCommands.All, .. RoutineCommands.All, .. RecoveryCommands.All,
             TopCommand.It, HistoryCommand.It, UndoCommand.It, AcceptCommand.It,
+            DashboardCommand.It,
             StandbyCommand.It, SwitchoverCommand.It, PromoteCommand.It, LostWritesCommand.It,
             Subcommand.Of("completion", "Prints the script kubectl_complete-kv, to be saved in your PATH", [], run =>
             {

@@ -38,9 +38,25 @@ internal sealed partial class ForwardedPort : IDisposable
     /// <summary>The local end of the connection, as host:port.</summary>
     public string Address { get; private set; } = "";
 
-    public static async Task<ForwardedPort> OpenAsync(Kubectl kubectl, string pod, int port)
+    public static Task<ForwardedPort> OpenAsync(Kubectl kubectl, string pod, int port) =>
+        StartAsync(kubectl, pod, [$"pod/{pod}", $":{port}"]);
+
+    /// <summary>Listens on the given port of 127.0.0.1, or on a free one if <paramref name="localPort"/> is 0.
+    /// </summary>
+    public static Task<ForwardedPort> OpenAtAsync(Kubectl kubectl, string pod, int port, int localPort) =>
+        StartAsync(kubectl, pod, ["--address=127.0.0.1", $"pod/{pod}", $"{localPort}:{port}"]);
+
+    public void Dispose()
     {
-        var forward = new ForwardedPort(kubectl.Start("port-forward", $"pod/{pod}", $":{port}"));
+        AppDomain.CurrentDomain.ProcessExit -= OnExit;
+        _process.Kill(entireProcessTree: true);
+        _process.WaitForExit(Patience); // Only then can another forward use the local port.
+        _process.Dispose();
+    }
+
+    private static async Task<ForwardedPort> StartAsync(Kubectl kubectl, string pod, string[] arguments)
+    {
+        var forward = new ForwardedPort(kubectl.Start(["port-forward", .. arguments]));
         try
         {
             forward.Address = await forward._address.Task.WaitAsync(Patience, kubectl.Interrupted);
@@ -55,13 +71,6 @@ internal sealed partial class ForwardedPort : IDisposable
             if (forward.Address.Length == 0)
                 forward.Dispose();
         }
-    }
-
-    public void Dispose()
-    {
-        AppDomain.CurrentDomain.ProcessExit -= OnExit;
-        _process.Kill(entireProcessTree: true);
-        _process.Dispose();
     }
 
     [GeneratedRegex(@"^Forwarding from (\S+) ->")]

@@ -58,7 +58,9 @@ public sealed class ReadmeTests : IAsyncLifetime
         Assert.Matches(@"answered 403 http://\S+:8080/\n", await Outsider.MustLearnNothingAsync("default"));
         Assert.Contains(
             "etcd_server_has_leader 1", await ForwardAsync("pod/", "fetch localhost:2381/metrics"), Ordinal);
-        string pages = await ForwardAsync("--namespace kv-operator", "fetch localhost:8080/ localhost:8080/metrics");
+        string pages = await RunAsync(
+            $"PATH={AppContext.BaseDirectory}:$PATH {Documented("kubectl kv dashboard")} --port 8080 >&2 &",
+            "fetch 127.0.0.1:8080/ 127.0.0.1:8080/metrics");
         Assert.Contains("kvcluster=\"store\"", pages, Ordinal);
         Assert.Contains("Recent events of default/store", pages, Ordinal);
         Assert.Contains("\"level\":\"info\"", await RunAsync("kubectl logs store-0"), Ordinal);
