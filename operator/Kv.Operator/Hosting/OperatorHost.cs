@@ -61,7 +61,7 @@ internal static class OperatorHost
         if (options.LogsJson)
             builder.Logging.AddJsonConsole(log => (log.UseUtcTimestamp, log.TimestampFormat) = (true, "O"));
         else
-            builder.Logging.AddSimpleConsole(UseLinesWithTime);
+            builder.Logging.AddConsole(log => log.FormatterName = TextLogFormatter.FormatName);
         builder.Logging
             .AddFilter("Microsoft", LogLevel.Error)
             .AddFilter("Microsoft.Extensions.Hosting", LogLevel.None); // Program logs why the host has stopped.
@@ -73,6 +73,7 @@ internal static class OperatorHost
         builder.Services
             .AddSingleton(Options.Create(options))
             .AddSingleton(TimeProvider.System)
+            .AddSingleton<ConsoleFormatter, TextLogFormatter>()
             .AddSingleton(services => services.Get<ILoggerFactory>().CreateLogger("Kv.Operator"))
             .AddKubernetes(options)
             .AddReconcilers(options)
@@ -252,7 +253,4 @@ internal static class OperatorHost
                 }
                 : null,
         };
-
-    private static void UseLinesWithTime(SimpleConsoleFormatterOptions log) =>
-        (log.SingleLine, log.UseUtcTimestamp, log.TimestampFormat) = (true, true, "yyyy-MM-ddTHH:mm:ss.fffZ ");
 }

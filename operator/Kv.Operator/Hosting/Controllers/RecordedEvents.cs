@@ -16,7 +16,7 @@ public sealed class RecordedEvents(EventRecorder recorder, ILogger logger) : ICl
     public void LogStep(V1KvCluster cluster, string reason, string message)
     {
         string name = $"{cluster.Namespace()}/{cluster.Name()}";
-        Log.Decided(logger, name, reason, Printable(message));
+        Log.Decided(logger, name, reason, message);
     }
 
     /// <summary>Writes a message about an object to the operator's log, and publishes it as a Kubernetes event of that
@@ -25,13 +25,9 @@ public sealed class RecordedEvents(EventRecorder recorder, ILogger logger) : ICl
     {
         string name = $"{about.Namespace()}/{about.Name()}";
         if (isWarning)
-            Log.Blocked(logger, name, reason, Printable(message));
+            Log.Blocked(logger, name, reason, message);
         else
-            Log.Decided(logger, name, reason, Printable(message));
+            Log.Decided(logger, name, reason, message);
         recorder.Publish(about, reason, message, isWarning ? EventType.Warning : EventType.Normal);
     }
-
-    // A message can quote a spec, and the text format of the log would pass its escape sequences to a terminal.
-    private static string Printable(string text) =>
-        string.Concat(text.Select(each => char.IsControl(each) ? ' ' : each));
 }

@@ -1,0 +1,24 @@
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Logging.Console;
+
+namespace Kv.Operator.Hosting;
+
+/// <summary>Writes each entry of the text log as one line. A message or an exception can quote what a user wrote, so
+/// control characters become spaces, and can neither forge a line nor control the reader's terminal.</summary>
+internal sealed class TextLogFormatter(TimeProvider time) : ConsoleFormatter(FormatName)
+{
+    public const string FormatName = "text";
+
+    private static readonly string[] Levels = ["trce", "dbug", "info", "warn", "fail", "crit"];
+
+    public override void Write<TState>(
+        in LogEntry<TState> logEntry, IExternalScopeProvider? scopeProvider, TextWriter textWriter)
+    {
+        string source = $"{Levels[(int)logEntry.LogLevel]}: {logEntry.Category}[{logEntry.EventId.Id}]";
+        string text = $"{logEntry.Formatter(logEntry.State, logEntry.Exception)} {logEntry.Exception}".TrimEnd();
+        string printable = string.Concat(text.Select(each => char.IsControl(each) ? ' ' : each));
+        textWriter.WriteLine(
+            FormattableString.Invariant($"{time.GetUtcNow():yyyy-MM-ddTHH:mm:ss.fffZ} {source} {printable}"));
+    }
+}
