@@ -15,10 +15,12 @@ internal sealed record ClusterChange(Kubectl Kubectl, Screen Screen, string Name
 
     public bool IsConfirmed { get; init; }
 
+    public bool IsVerbose { get; init; }
+
     public TimeSpan Timeout { get; init; }
 
-    /// <summary>The cluster's name, with the context and namespace that the user gave. Messages use this text because
-    /// another site may have a cluster of the same name.</summary>
+    /// <summary>The cluster's name, with the flags and the namespace that the user gave. Messages use this text
+    /// because another site may have a cluster of the same name.</summary>
     public string Title => Name + Kubectl.Place;
 
     public string Entity => $"{ClusterView.Resource}/{Name}";
@@ -66,6 +68,12 @@ internal sealed record ClusterChange(Kubectl Kubectl, Screen Screen, string Name
     /// <paramref name="path"/> whenever that field changes.</summary>
     public Task<JsonNode> FollowAsync(string entity, Func<JsonNode, bool> isDone, string path) =>
         FollowAsync(entity, [entity], isDone, json => json.Text(path));
+
+    /// <summary>Polls a KvRestore until <paramref name="isDone"/> returns true, and prints its stages.</summary>
+    public Task<JsonNode> FollowRestoreAsync(string entity, Func<JsonNode, bool> isDone) =>
+        FollowAsync(entity, [entity], isDone, NewProgress().OfRestore);
+
+    public RestoreProgress NewProgress() => new(IsVerbose, TimeProvider.System);
 
     /// <summary>Polls the API server until <paramref name="isDone"/> returns true, and throws after the timeout. Failed
     /// requests are tolerated for a short time, so that a brief outage does not end the command.</summary>

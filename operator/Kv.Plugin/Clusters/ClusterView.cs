@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Kv.Operator.Api;
 using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
@@ -8,7 +9,7 @@ namespace Kv.Plugin.Clusters;
 /// <summary>A KvCluster as it was read at one moment, with the questions that the commands ask about it.</summary>
 /// <param name="source">The kubectl that read the object. Commands that are suggested to the user repeat its
 /// flags.</param>
-internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
+internal sealed partial class ClusterView(JsonNode json, Kubectl? source = null)
 {
     public const string Resource = $"{ResourceKinds.ClusterPlural}.{Names.Group}";
     public const string Snapshots = $"{ResourceKinds.SnapshotPlural}.{Names.Group}";
@@ -20,6 +21,9 @@ internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
     public string Name => json.Name();
 
     public string Namespace => json.Text("metadata.namespace");
+
+    /// <summary>The namespace and the name, such as <c>shop/demo</c>.</summary>
+    public string Title => $"{Namespace}/{Name}";
 
     /// <summary>The flags that a suggested command needs to reach this cluster, because another namespace or site may
     /// have a cluster of the same name.</summary>
@@ -50,6 +54,8 @@ internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
 
     /// <summary>The arguments that name this cluster in a suggested command, such as <c>demo -n shop</c>.</summary>
     public string Arguments => $"{Name} {Scope}";
+
+    public string StatusCommand => $"kubectl kv status {Arguments}";
 
     public string WakeCommand => $"kubectl kv wake {Arguments}";
 
@@ -144,6 +150,11 @@ internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
     /// <summary>Returns the flags that a suggested command needs to reach a namespace at this cluster's site.</summary>
     public string ScopeIn(string @namespace) => string.Join(' ', ["-n", @namespace, .. source?.QuotedFlags ?? []]);
 
+    /// <summary>Adds the user's flags to the commands in a text from the operator, which knows only the namespace. A
+    /// command that already names a site stays as it is.</summary>
+    public string WithScope(string text) =>
+        NamespaceFlag().Replace(text, flag => ScopeIn(flag.Groups["namespace"].Value));
+
     public JsonNode? Condition(string type) =>
         Array.Find(Status.Items(StatusField.Conditions), each => each.Text("type") == type);
 
@@ -172,10 +183,10 @@ internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
 
     /// <summary>Picks this cluster's KvSnapshots from a list, and returns the newest first.</summary>
     public JsonNode[] SnapshotsIn(JsonNode? list) =>
-    [
-        .. list.Items("items").Where(each => each.Text(SnapshotField.Cluster) == Name)
-            .OrderByDescending(each => each.Time(SnapshotField.CompletedAt) ?? each.Time("metadata.creationTimestamp")),
-    ];
+        [.. list.Items("items").Where(each => each.Text(SnapshotField.Cluster) == Name).OrderByDescending(TimeOf)];
+
+    public static DateTimeOffset? TimeOf(JsonNode snapshot) =>
+        snapshot.Time(SnapshotField.CompletedAt) ?? snapshot.Time("metadata.creationTimestamp");
 
     public static bool IsGood(JsonNode snapshot) =>
         snapshot.Text(SnapshotField.Phase) == SnapshotPhases.Done && snapshot.IsTrue(SnapshotField.Verified);
@@ -185,4 +196,7 @@ internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
         bool isSummary = condition.Text("type") is ConditionTypes.Ready or ConditionTypes.Degraded;
         return isSummary && condition.Text("reason") is Reasons.Sealed or Reasons.Replaced;
     }
+
+    [GeneratedRegex("(?<=kubectl .* )-n (?<namespace>(?>[a-z0-9-]+))(?! '?--(context|kubeconfig|as)=)")]
+    private static partial Regex NamespaceFlag();
 }

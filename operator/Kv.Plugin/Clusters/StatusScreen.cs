@@ -1,15 +1,17 @@
 using System.Text.Json.Nodes;
 using Kv.Operator.Api;
-using Kv.Plugin.EarlierReleases;
 using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
 
 namespace Kv.Plugin.Clusters;
 
-/// <summary>Shows a cluster's state, members and backups.</summary>
+/// <summary>Shows a cluster's state and problems, and then its members and backups.</summary>
 internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeOffset now)
 {
+    /// <summary>Whether to list each recommended setting that the cluster lacks.</summary>
+    public bool IsVerbose { get; init; }
+
     private bool IsDown => cluster.Says(ConditionTypes.Available, "False");
 
     private string SourceTitle => $"{cluster.SourceNamespace}/{cluster.SourceName}";
@@ -30,82 +32,61 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
     /// <summary>Writes the whole output of <c>kubectl kv status</c>.</summary>
     /// <param name="pods">The list of the members' pods. It is null if the user may not list pods.</param>
     /// <param name="snapshots">The list of KvSnapshots. It is null if the user may not list them.</param>
-    /// <returns>False if the cluster has a serious problem. Warnings do not count.</returns>
+    /// <returns>False if the cluster needs attention.</returns>
     public bool Write(JsonNode? pods, JsonNode? snapshots)
     {
-        var present = new MemberPods(cluster, pods);
-        IReadOnlyList<Problem> problems = Diagnosis.Of(cluster, present, now);
-        bool isWell = !problems.Any(each => each.IsSerious);
-        var earlierLife = EarlierLife.Of(cluster);
-        WriteHeadline(present, problems, beganEmpty: earlierLife is not null);
-        WriteProblems(problems.Where(each => each.IsSerious));
-        if (earlierLife is not null)
-            WriteProblems([earlierLife.ToWarning(snapshots)]);
+        var health = new ClusterHealth(cluster, pods, snapshots, now);
+        WriteHeadline(health);
+        foreach (Problem problem in health.Problems)
+            new ProblemScreen(screen, cluster).Write(problem);
+        WriteRotation();
         screen.Line();
         if (!cluster.IsStandby)
         {
-            WriteMembers(present);
+            WriteMembers(health);
             screen.Line();
         }
 
         WriteFacts();
         WriteBackups(snapshots);
-
-        // During an outage, the list of missing production settings would only push the advice off the screen.
-        if (!IsDown || cluster.IsStandby)
-            WriteProductionGaps();
-        WriteRotation();
-        WriteProblems(problems.Where(each => !each.IsSerious));
-        return isWell;
+        WriteProductionGaps();
+        return !health.NeedsAttention;
     }
 
-    /// <summary>Writes the first lines, which must not promise more than the problems below them allow.</summary>
-    private void WriteHeadline(MemberPods pods, IReadOnlyList<Problem> problems, bool beganEmpty)
+    private void WriteHeadline(ClusterHealth health)
     {
-        bool isWell = !problems.Any(each => each.IsSerious);
-        bool isOutdated = problems.Any(Diagnosis.ShowsOutdatedStatus);
-        string state = DescribeState(pods, isOutdated);
-        string remark = beganEmpty ? ", but without the data of an earlier cluster" : "";
-        Tone toneIfWell = beganEmpty || Diagnosis.HasBackupWarning(cluster) ? Tone.Warning : Tone.Good;
-        screen.Line($"{cluster.Namespace}/{cluster.Name}: {state}{remark}", isWell ? toneIfWell : Tone.Bad);
-
-        // The status message of a ready cluster says that the cluster is healthy. That message is left out if the
-        // status is outdated, if the data may be missing, or if the plugin has found a fault that the operator does not
-        // list.
-        bool isOldSource = cluster is { IsAsleep: true, IsReplaced: true };
-        string doing = isOldSource ? cluster.HibernationNotice : cluster.Status.Text(StatusField.Message);
-        if (cluster.HasStoppedFollowing)
-            doing = PromotableText.RemoveFrom(doing);
-        bool isContradicted = isOutdated || (cluster.Says(ConditionTypes.Ready) && (!isWell || beganEmpty));
-        if (!isContradicted && problems.All(each => each.Message != doing))
-            screen.Line(doing);
-        if (isWell && Diagnosis.HasBackupWarning(cluster) && problems.Count > 0)
-            screen.Line("Do not rely on its backups before you have read the warnings below.", Tone.Warning);
+        string remark = EarlierLife.Of(cluster) is null ? "" : ", but without the data of an earlier cluster";
+        screen.Line(
+            $"{cluster.Title}: {DescribeState(health)}{remark}",
+            health.NeedsAttention ? ProblemScreen.ToneOf(health.Attention) : Tone.Good);
+        if (health.Message is { } message)
+            screen.Line(cluster.WithScope(message));
     }
 
-    private string DescribeState(MemberPods pods, bool isOutdated)
+    private string DescribeState(ClusterHealth health)
     {
-        string phase = isOutdated ? "Unknown" : cluster.Status.At(StatusField.Phase)?.Text() ?? "Unknown";
+        string phase = health.Phase;
         if (cluster.IsStandby)
             return $"{(phase == ClusterPhases.Standby ? phase : $"{phase}, a standby")} of {SourceTitle}, {Following}";
-        long members = Math.Max(cluster.Spec.Number(SpecField.Replicas) ?? 0, cluster.Members.Length);
-        return $"{phase}, {pods.ReadyCount} of {members} ready";
+        return $"{phase}, {health.Pods.ReadyCount} of {health.MemberCount} ready";
     }
 
-    public void WriteMembers(JsonNode? pods) => WriteMembers(new MemberPods(cluster, pods));
+    public void WriteMembers(JsonNode? pods) => WriteMembers(new ClusterHealth(cluster, pods, snapshots: null, now));
 
-    private void WriteMembers(MemberPods pods) => screen.Table(
+    private void WriteMembers(ClusterHealth health) => screen.Table(
         ["MEMBER", "ROLE", "HEALTH", IsDown ? "INDEX" : "LAG", "SIZE", "POD", "NODE", "ZONE"],
-        cluster.Members.Select(member => RowOf(member, pods)));
+        cluster.Members.Select(member => RowOf(member, health)));
 
-    private (string[] Cells, Tone Tone) RowOf(JsonNode member, MemberPods pods)
+    private (string[] Cells, Tone Tone) RowOf(JsonNode member, ClusterHealth health)
     {
-        string health = HealthOf(member, pods);
-        bool isAsExpected = health is "ok" or "asleep" or "joining" or "leaving";
+        string word = health.HealthOf(member);
+        bool isAsExpected = word is "ok" or "asleep" or "joining" or "leaving";
+        if (word == "down" && member.Time(MemberField.SilentSince) is { } since)
+            word += $" {Screen.Age(now - since)}";
         string[] cells =
         [
-            member.Text(MemberField.Name), member.Text(MemberField.Role), health, ProgressOf(member),
-            Screen.Bytes(member.Number(MemberField.DbSize)), pods.StateOf(member),
+            member.Text(MemberField.Name), member.Text(MemberField.Role), word, ProgressOf(member),
+            Screen.Bytes(member.Number(MemberField.DbSize)), health.Pods.StateOf(member),
             member.Text(MemberField.Node), member.Text(MemberField.Zone),
         ];
         return (cells, isAsExpected ? Tone.Plain : Tone.Bad);
@@ -142,20 +123,33 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
             _ => $"{last.Name()}, {Screen.Age(now - last.Time(SnapshotField.CompletedAt))} ago, revision " +
                 $"{last.Text(SnapshotField.Revision)}{next}",
         });
-        JsonNode? archive = cluster.Status.At(StatusField.Archive);
-        if (archive.At(TimelineField.Until) is not null)
-            screen.Fact("Restorable", WindowOf(archive));
-        else if (cluster.IsStandby)
-            screen.Fact("Restorable", "nothing until it is promoted");
-        else if (cluster.Spec.At(SpecField.Archive) is null)
-            screen.Fact("Restorable", "only snapshots; spec.archive is not set");
-        else if (cluster.Id != "")
-            screen.Fact("Restorable", "not reported yet");
-        foreach (JsonNode timeline in cluster.Status.Items(StatusField.ArchiveEarlierTimelines).Reverse())
-            screen.Fact("", WindowOf(timeline));
+        WriteTimelines();
         if (cluster.Id != "" && cluster.Spec.At(SpecField.StandbyDestination) is not null)
             screen.Fact("", "earlier moments, as far as the old source's archive, in spec.standby, still has them");
         WriteOldVolumes();
+    }
+
+    private void WriteTimelines()
+    {
+        List<string> lines = [];
+        bool hasCurrent = cluster.Status.At(StatusField.Archive).At(TimelineField.Until) is not null;
+        if (!hasCurrent && DescribeMissingTimeline() is { } cause)
+            lines.Add(cause);
+
+        // A user must choose a timeline only if there are earlier ones.
+        Timeline[] timelines = Timeline.AllOf(cluster);
+        lines.AddRange(timelines.Select(each => hasCurrent && timelines.Length == 1 ? each.Window : each.Choice));
+        foreach ((int index, string line) in lines.Index())
+            screen.Fact(index == 0 ? "Restorable" : "", line);
+    }
+
+    private string? DescribeMissingTimeline()
+    {
+        if (cluster.IsStandby)
+            return "nothing until it is promoted";
+        if (cluster.Spec.At(SpecField.Archive) is null)
+            return "only snapshots; spec.archive is not set";
+        return cluster.Id == "" ? null : "not reported yet";
     }
 
     public void WriteOldVolumes()
@@ -185,22 +179,9 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         return wasSource ? recovery == cluster.Status.Number(StatusField.LastRecoveryNumber) : recovery > 0;
     }
 
-    private static string WindowOf(JsonNode? timeline)
-    {
-        string name = $"timeline {timeline.Text(TimelineField.Timeline)}";
-        string revisions =
-            $"revisions {timeline.Text(TimelineField.FromRevision)} to {timeline.Text(TimelineField.UntilRevision)}";
-        string until = Screen.Moment(timeline.Time(TimelineField.Until));
-        if (timeline.Time(TimelineField.From) is { } from)
-            return $"{Screen.Moment(from)} to {until} ({revisions}), {name}";
-        return timeline.At(TimelineField.FromRevision) is null ? $"no moment of {name}" : $"{revisions}, {name}";
-    }
-
     private void WriteFacts()
     {
         JsonNode? status = cluster.Status;
-        if (status.Time(StatusField.ObservedAt) is { } observed)
-            screen.Fact("Observed", $"{Screen.Age(now - observed)} ago; the operator renews this every 5m");
         if (cluster.IsStandby)
             WriteSource();
 
@@ -260,49 +241,13 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
     private void WriteProductionGaps()
     {
         string[] gaps = [.. ProductionGaps.Of(cluster)];
-        screen.Fact("Production", gaps.Length == 0 ? "has every recommended setting" : "lacks:");
-        foreach (string gap in gaps)
+        screen.Fact("Production", gaps.Length switch
+        {
+            0 => "has every recommended setting",
+            _ when IsVerbose => "lacks:",
+            _ => $"lacks {gaps.Length} of the recommended settings, which --verbose lists",
+        });
+        foreach (string gap in IsVerbose ? gaps : [])
             screen.Fact("", $"- {gap}");
     }
-
-    private void WriteProblems(IEnumerable<Problem> problems)
-    {
-        foreach (Problem problem in problems)
-        {
-            screen.Line();
-            screen.Line(
-                $"{(problem.IsSerious ? "Fault" : "Warning")}: {problem.Reason}",
-                problem.IsSerious ? Tone.Bad : Tone.Warning);
-            if (problem.Message.Length > 0)
-                WriteMessage(problem);
-            if (problem.Advice.Length > 0)
-                screen.Line($"What to do: {problem.Advice}", Tone.Strong, indent: 2);
-            if (problem.Command is { } command)
-                screen.Command(command);
-        }
-    }
-
-    /// <summary>The messages of a new cluster that waits have commands on lines of their own.</summary>
-    private void WriteMessage(Problem problem)
-    {
-        bool hasCommands = problem.Reason is Reasons.EarlierLife or Reasons.BackupsUnreadable;
-        foreach (string line in hasCommands ? problem.Message.Split('\n') : [problem.Message])
-        {
-            if (hasCommands && line.StartsWith("kubectl ", StringComparison.Ordinal))
-                screen.Command(line.Replace($"-n {cluster.Namespace}", cluster.Scope, StringComparison.Ordinal));
-            else
-                screen.Line(line, indent: 2);
-        }
-    }
-
-    private string HealthOf(JsonNode member, MemberPods pods) => member switch
-    {
-        _ when cluster.IsAsleep => "asleep",
-        _ when member.Items(MemberField.Alarms) is [var alarm, ..] => alarm.Text(),
-        _ when pods.Contradicts(member) => "down",
-        _ when member.IsTrue(MemberField.Healthy) => "ok",
-        _ when member.Text(MemberField.Phase) is MemberPhases.Joining or MemberPhases.Leaving =>
-            member.Text(MemberField.Phase).ToLowerInvariant(),
-        _ => member.Time(MemberField.SilentSince) is { } since ? $"down {Screen.Age(now - since)}" : "down",
-    };
 }

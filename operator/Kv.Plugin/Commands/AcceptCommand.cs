@@ -17,7 +17,7 @@ internal static class AcceptCommand
 {
     private const string Container = "kv-node";
 
-    private static readonly Argument<string> Damaged = new("member") { Description = "the member whose data to keep" };
+    private static readonly Argument<string> Damaged = Word("member", "the member whose data to keep");
 
     private static readonly Option<bool> LogOnly =
         new("--log-only") { Description = "trust the member's log, and let it fetch any peer's database" };
@@ -63,7 +63,7 @@ internal static class AcceptCommand
             await always.PatchAsync(JsonPaths.Nest(ClusterField.Paused, false));
         }
 
-        run.Screen.Line($"{member} starts again. To follow it, run kubectl kv status {cluster.Arguments}", Tone.Good);
+        run.Screen.Line($"{member} starts again. To follow it, run {cluster.StatusCommand}", Tone.Good);
         return 0;
     }
 

@@ -6,6 +6,7 @@ using Kv.Operator.Resources.ToolPods;
 using Kv.Plugin.Clusters;
 using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
+using Kv.Plugin.Screens;
 using Kv.Plugin.Sites;
 
 namespace Kv.Plugin.Commands;
@@ -158,7 +159,7 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
                 return result;
             if (writes || attempt == AttemptsMax)
                 return ("", new JobError("its pod was evicted or deleted"));
-            await Console.Error.WriteLineAsync("The Job's pod was evicted or deleted. Trying again.");
+            Screen.Note("The Job's pod was evicted or deleted. Trying again.");
         }
     }
 
@@ -182,7 +183,7 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
 
         if (_scratchBytes > WantedBytes)
         {
-            run.Screen.Line($"The pod was refused: {refusal}. Trying again with the resources for a small database.");
+            Screen.Note($"The pod was refused: {refusal}. Trying again with the resources for a small database.");
             _scratchBytes = 0;
             await ChooseMemoryAsync();
             return await TryRunAsync(flags, isComplete);
@@ -192,7 +193,7 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
             throw new PluginException($"the Job cannot create its pod, and has written nothing: {refusal}");
 
         // Retry with the archiver's own memory limit, which the namespace is known to admit.
-        run.Screen.Line($"The pod was refused: {refusal}. Trying again with the archiver's memory limit.");
+        Screen.Note($"The pod was refused: {refusal}. Trying again with the archiver's memory limit.");
         _memoryBytes = null;
         return await TryRunAsync(flags, isComplete);
     }
@@ -209,7 +210,7 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
                 if (pod.Text("status.phase") is not ("" or "Pending"))
                     return null;
                 if (ProblemOf(pod) is { Length: > 0 } problem && problem != shown)
-                    run.Screen.Line($"The Job's pod cannot start yet: {shown = problem}");
+                    Screen.Note($"The Job's pod cannot start yet: {shown = problem}");
                 continue;
             }
 

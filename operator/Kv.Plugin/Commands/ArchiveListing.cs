@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Kv.Plugin.Kube;
+using Kv.Plugin.Screens;
 using Kv.Plugin.Sites;
 
 namespace Kv.Plugin.Commands;
@@ -14,7 +15,7 @@ internal sealed record ArchiveListing(string[] Lines, int ExitCode)
     private const int ChangesMax = 5000;
 
     public static Option<int> CreateLimit(int usual) =>
-        new("--limit") { Description = "how many of the newest changes to list", DefaultValueFactory = _ => usual };
+        Invocation.Number("--limit", "how many of the newest changes to list", usual);
 
     public static string LimitFlag(int limit) => limit is < 1 or > ChangesMax
         ? throw new PluginException($"--limit must be from 1 to {ChangesMax}")
@@ -28,7 +29,7 @@ internal sealed record ArchiveListing(string[] Lines, int ExitCode)
     public static async Task<ArchiveListing> ReadAsync(
         ArchiveJob job, string[] flags, Func<string, bool> isResult, EarlierArchive? earlier = null)
     {
-        await Console.Error.WriteLineAsync($"Replaying {earlier?.Title ?? "the archive"} in a Job.");
+        Screen.Note($"Replaying {earlier?.Title ?? "the archive"} in a Job.");
         (string log, JobError? failure) = await job.RunAsync(flags, each => LinesOf(each).Any(isResult));
         if (failure is not null)
         {
@@ -40,7 +41,7 @@ internal sealed record ArchiveListing(string[] Lines, int ExitCode)
 
         string[] notes = [.. LinesOf(log).Where(each => !isResult(each))];
         foreach (string note in notes)
-            await Console.Error.WriteLineAsync(note);
+            Screen.Note(note);
         bool hasFailed = notes.Any(each => each.StartsWith("Error:", StringComparison.Ordinal));
         return new ArchiveListing([.. LinesOf(log).Where(isResult)], hasFailed ? 1 : 0);
     }

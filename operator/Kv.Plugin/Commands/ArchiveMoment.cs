@@ -23,8 +23,12 @@ internal sealed record ArchiveMoment(string? Time, long? Revision, string? Delet
     private static readonly Option<string?> Before =
         Invocation.Text("--before-deletion-of", "the moment before this key was last deleted");
 
-    private static readonly Option<int?> Line =
-        new("--timeline") { Description = "the archive's timeline; needed if several timelines have the moment" };
+    private static readonly Option<int?> Line = new("--timeline")
+    {
+        Description = "the archive's timeline; needed if several timelines have the moment",
+        CustomParser = given =>
+            Invocation.ParseNumber(given, "--timeline needs the number of a timeline, which the command backups lists"),
+    };
 
     public static Option[] Options { get; } = [To, Before, Line];
 

@@ -31,6 +31,7 @@ internal sealed class CommandTree
         _interrupted = interrupted;
         Subcommand[] all =
         [
+            StatusCommand.It,
             .. ReadingCommands.All, .. StoreCommands.All, .. RoutineCommands.All, .. RecoveryCommands.All,
             TopCommand.It, HistoryCommand.It, UndoCommand.It, AcceptCommand.It,
             StandbyCommand.It, SwitchoverCommand.It, PromoteCommand.It, LostWritesCommand.It,
@@ -61,7 +62,7 @@ internal sealed class CommandTree
         catch (Exception exception) when (_interrupted.IsCancellationRequested &&
             exception is OperationCanceledException or RpcException)
         {
-            await Console.Error.WriteLineAsync(
+            Screen.Note(
                 "Interrupted. If this command has already requested a change, the operator still carries it out.");
             return ExitInterrupted;
         }
@@ -70,7 +71,7 @@ internal sealed class CommandTree
         {
             string cause = (exception as RpcException)?.Status.Detail ?? exception.Message;
             foreach (string line in $"Error: {PromotableText.RemoveFrom(cause)}".Split('\n'))
-                await Console.Error.WriteLineAsync(Screen.Clean(line));
+                Screen.Note(line);
             return 1;
         }
     }
@@ -95,7 +96,8 @@ internal sealed class CommandTree
 
     private async Task<IEnumerable<string>> NamesAsync(ParseResult parsed, string[] before)
     {
-        string[] flagsWithOtherValues = ["-n", "--namespace", "--context", "--kubeconfig", "--as"];
+        string[] flagsWithOtherValues =
+            ["-n", "--namespace", "--context", "--kubeconfig", "--as", "-o", "--output", "-l", "--selector"];
         if (flagsWithOtherValues.Contains(before[^1]))
             return [];
         Kubectl kubectl = new Invocation(parsed, _interrupted).Kubectl;

@@ -1,6 +1,4 @@
 using System.CommandLine;
-using System.Text.Encodings.Web;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using Kv.Plugin.Clusters;
 using Kv.Plugin.Fields;
@@ -19,17 +17,12 @@ internal static class HistoryCommand
     private static readonly Option<string?> Key = Text("--of", "the key");
     private static readonly Option<string?> Prefix = Text("--prefix", "instead, the prefix of the keys");
     private static readonly Option<string?> Since = Text("--since", "a time, or an age such as 2h; default: all");
-    private static readonly Option<bool> Json = new("--json") { Description = "print a JSON array" };
     private static readonly Option<int> Limit = ArchiveListing.CreateLimit(100);
-
-    // The default encoder would escape characters of keys that are harmless outside HTML, such as + and &.
-    private static readonly JsonSerializerOptions Unescaped =
-        new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     public static Subcommand It { get; } = Subcommand.Of(
         "history",
         "Lists who changed a key or a prefix, and when, from the archive",
-        [Cluster, Key, Prefix, Since, Limit, Json, Minutes],
+        [Cluster, Key, Prefix, Since, Limit, Output, Json, Minutes],
         RunAsync);
 
     private static async Task<int> RunAsync(Invocation run)
@@ -49,7 +42,7 @@ internal static class HistoryCommand
         if (needsEarlier && EarlierArchive.Of(job.Cluster) is { } earlier)
             return await ShowWithEarlierAsync(run, own, earlier, flags);
         if (needsEarlier && EarlierArchive.AdviceIfUnnamed(job.Cluster) is { } advice)
-            await Console.Error.WriteLineAsync($"{advice}.");
+            Screen.Note($"{advice}.");
         Show(run, ChangesIn(own));
         return own.ExitCode;
     }
@@ -84,14 +77,14 @@ internal static class HistoryCommand
 
         if (earlier.Cluster.Revision is null)
         {
-            await Console.Error.WriteLineAsync(
+            Screen.Note(
                 "The revision of the promotion is not recorded. If the promotion was forced, the list may include " +
                 $"writes of the old source that never reached {run.Name}.");
         }
 
         JsonNode[] all = [.. MergeByTime(ChangesIn(older), ChangesIn(own))];
         if (all.Length - run.Of(Limit) is > 0 and var omitted)
-            await Console.Error.WriteLineAsync($"{omitted} more changes are not listed. Raise --limit to see them.");
+            Screen.Note($"{omitted} more changes are not listed. Raise --limit to see them.");
         Show(run, [.. all.TakeLast(run.Of(Limit))]);
         return Math.Max(own.ExitCode, older.ExitCode);
     }
@@ -117,9 +110,9 @@ internal static class HistoryCommand
 
     private static void Show(Invocation run, JsonNode[] changes)
     {
-        if (run.Of(Json))
+        if (run.WantsData)
         {
-            run.Screen.Raw(JsonPaths.CopyOf(changes).ToJsonString(Unescaped));
+            run.WriteData(JsonPaths.CopyOf(changes));
             return;
         }
 
@@ -140,6 +133,9 @@ internal static class HistoryCommand
                 },
                 Tone.Plain)),
             keepsAllColumns: true);
-        run.Screen.Line("To get a state back, pass its flags to kubectl kv undo or kubectl kv restore.");
+        string keys = Kubectl.Quote($"--prefix={run.Of(Key) ?? run.Of(Prefix)}");
+        run.Screen.Line("To get a state back, add its flags to the first command, or for all keys to the second:");
+        run.Screen.Command($"kubectl kv undo {run.Change.Title} {keys}");
+        run.Screen.Command($"kubectl kv restore {run.Change.Title}");
     }
 }

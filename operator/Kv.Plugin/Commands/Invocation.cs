@@ -1,4 +1,9 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
+using System.Globalization;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Nodes;
 using Kv.Plugin.Clusters;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
@@ -9,6 +14,10 @@ namespace Kv.Plugin.Commands;
 /// plugin.</summary>
 internal sealed class Invocation(ParseResult parsed, CancellationToken interrupted)
 {
+    // The default encoder would escape characters of keys that are harmless outside HTML, such as + and &.
+    private static readonly JsonSerializerOptions Readable =
+        new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, WriteIndented = true };
+
     public static Option<string?> Namespace { get; } = Global("--namespace", "the cluster's namespace", "-n");
 
     public static Option<string?> Context { get; } = Global("--context", "the kubeconfig's context");
@@ -17,19 +26,26 @@ internal sealed class Invocation(ParseResult parsed, CancellationToken interrupt
 
     public static Option<string?> As { get; } = Global("--as", "the user to act as");
 
-    public static Argument<string> Cluster { get; } = new("cluster") { Description = "the name of the KvCluster" };
+    public static Argument<string> Cluster { get; } = Word("cluster", "the name of the KvCluster");
 
     public static Option<bool> Yes { get; } = new("--yes", "-y") { Description = "do not ask" };
 
-    public static Option<int> Minutes { get; } = new("--wait-minutes")
-    {
-        Description = "how long to follow the progress",
-        DefaultValueFactory = _ => 60,
-    };
+    public static Option<int> Minutes { get; } = Number("--wait-minutes", "how long to follow the progress", 60);
 
-    public static Option<string?> Secret { get; } = Text("--secret", "the Secret with the certificate or login to use");
+    public static Option<bool> Verbose { get; } = Flag("--verbose", "show each of the operator's steps");
 
-    public static Option<string?> Member { get; } = Text("--member", "the member to ask, instead of the leader");
+    public static Option<string?> Output { get; } =
+        new Option<string?>("--output", "-o") { Description = "print the facts for a script" }
+            .AcceptOnlyFromAmong("json", "yaml");
+
+    /// <summary>Another spelling of <c>--output json</c>, which scripts pass to history and lost-writes.</summary>
+    public static Option<bool> Json { get; } = new("--json") { Hidden = true };
+
+    public static Option<string?> Secret { get; } =
+        ObjectName("--secret", "the Secret with the certificate or login to use");
+
+    public static Option<string?> Member { get; } =
+        ObjectName("--member", "the member to ask, instead of the leader");
 
     public Screen Screen { get; } = Screen.OfConsole();
 
@@ -42,8 +58,49 @@ internal sealed class Invocation(ParseResult parsed, CancellationToken interrupt
 
     public string Name => Of(Cluster)!;
 
-    public ClusterChange Change =>
-        new(Kubectl, Screen, Name) { IsConfirmed = Of(Yes), Timeout = TimeSpan.FromMinutes(Of(Minutes)) };
+    public ClusterChange Change => new(Kubectl, Screen, Name)
+    {
+        IsConfirmed = Of(Yes),
+        IsVerbose = Of(Verbose),
+        Timeout = TimeSpan.FromMinutes(Of(Minutes)),
+    };
+
+    /// <summary>Whether the standard output must hold nothing but what <see cref="WriteData"/> writes.</summary>
+    public bool WantsData => Of(Output) is not null || Of(Json);
+
+    public static Argument<string> Word(string name, string description) =>
+        RefuseFlags(new Argument<string>(name) { Description = description });
+
+    /// <summary>Makes an unknown flag an error. The parser would otherwise take it for the argument's value.</summary>
+    public static Argument<T> RefuseFlags<T>(Argument<T> argument)
+    {
+        argument.Validators.Add(RefuseFlag);
+        return argument;
+    }
+
+    /// <summary>Defines a flag whose value is the name of a Kubernetes object.</summary>
+    public static Option<string?> ObjectName(string name, string description)
+    {
+        Option<string?> option = Text(name, description);
+        option.Validators.Add(RefuseFlag);
+        return option;
+    }
+
+    public static Option<int> Number(string name, string description, int usual) => new(name)
+    {
+        Description = description,
+        DefaultValueFactory = _ => usual,
+        CustomParser = given => ParseNumber(given, $"{name} needs a whole number") ?? usual,
+    };
+
+    /// <summary>Reports a bad value with the given error, because the parser's own error names a .NET type.</summary>
+    public static int? ParseNumber(ArgumentResult given, string error)
+    {
+        if (int.TryParse(given.Tokens[0].Value, CultureInfo.InvariantCulture, out int number))
+            return number;
+        given.AddError(error);
+        return null;
+    }
 
     public static Option<string?> Text(string name, string description) => new(name) { Description = description };
 
@@ -54,6 +111,21 @@ internal sealed class Invocation(ParseResult parsed, CancellationToken interrupt
     public T? Of<T>(Argument<T> argument) => parsed.GetValue(argument);
 
     public bool IsGiven(Option option) => parsed.GetResult(option) is { Implicit: false };
+
+    /// <summary>Prints a command's result in the format that the user has chosen.</summary>
+    public void WriteData(JsonNode data)
+    {
+        if (Of(Output) == "yaml")
+            new YamlOutput(Screen).Document(data);
+        else
+            Screen.Raw(data.ToJsonString(Readable));
+    }
+
+    private static void RefuseFlag(SymbolResult given)
+    {
+        if (given.Tokens is [{ Value: ['-', ..] flag }, ..])
+            given.AddError($"Unknown flag '{flag}'.");
+    }
 
     private static Option<string?> Global(string name, string description, params string[] aliases) =>
         new(name, aliases) { Description = description, Recursive = true };

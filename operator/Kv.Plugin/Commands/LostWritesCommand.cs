@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Kv.Plugin.Clusters;
 using Kv.Plugin.Fields;
@@ -13,7 +14,6 @@ namespace Kv.Plugin.Commands;
 internal static partial class LostWritesCommand
 {
     private static readonly Option<int> Limit = ArchiveListing.CreateLimit(1000);
-    private static readonly Option<bool> Json = Invocation.Flag("--json", "print a JSON array, with the values");
 
     private static readonly Option<string?> Source =
         Invocation.Text("--cluster-id", "the ID of the old source; default: the one that was replaced last");
@@ -24,7 +24,7 @@ internal static partial class LostWritesCommand
     public static Subcommand It { get; } = Subcommand.Of(
         "lost-writes",
         "Lists the writes of the old source that a promoted cluster lacks",
-        [Invocation.Cluster, Limit, Json, Source, After, Invocation.Minutes],
+        [Invocation.Cluster, Limit, Invocation.Output, Invocation.Json, Source, After, Invocation.Minutes],
         RunAsync);
 
     private static async Task<int> RunAsync(Invocation run)
@@ -34,11 +34,13 @@ internal static partial class LostWritesCommand
         ArchiveJob job = await ArchiveJob.PrepareAsync(run, "lost-writes", ArchiveOf(cluster));
 
         // Only the JSON output includes the keys' values.
-        string[] flags = [limit, $"--write-out={(run.Of(Json) ? "json" : "table")}", .. PointOf(run, cluster)];
+        string[] flags = [limit, $"--write-out={(run.WantsData ? "json" : "table")}", .. PointOf(run, cluster)];
         ArchiveListing listing =
-            await ArchiveListing.ReadAsync(job, flags, run.Of(Json) ? ArchiveListing.IsJsonList : IsOfTable);
-        foreach (string line in listing.Lines)
-            run.Screen.Raw(run.Of(Json) ? line : WithPluginFlags(Screen.Clean(line)));
+            await ArchiveListing.ReadAsync(job, flags, run.WantsData ? ArchiveListing.IsJsonList : IsOfTable);
+        if (run.WantsData)
+            run.WriteData(JsonNode.Parse(listing.Lines[0])!);
+        else
+            Array.ForEach(listing.Lines, line => run.Screen.Raw(WithPluginFlags(Screen.Clean(line))));
         return listing.ExitCode;
     }
 

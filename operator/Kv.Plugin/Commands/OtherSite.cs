@@ -7,8 +7,10 @@ namespace Kv.Plugin.Commands;
 internal static class OtherSite
 {
     private static readonly Option<string?> ToContext = Invocation.Text("--to-context", "the standby's context");
-    private static readonly Option<string?> ToNamespace = Invocation.Text("--to-namespace", "the standby's namespace");
-    private static readonly Option<string?> ToCluster = Invocation.Text("--to-cluster", "the standby's name");
+    private static readonly Option<string?> ToNamespace =
+        Invocation.ObjectName("--to-namespace", "the standby's namespace");
+
+    private static readonly Option<string?> ToCluster = Invocation.ObjectName("--to-cluster", "the standby's name");
 
     public static Option[] Options { get; } = [ToContext, ToNamespace, ToCluster];
 

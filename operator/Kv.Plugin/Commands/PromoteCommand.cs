@@ -22,7 +22,7 @@ internal static class PromoteCommand
     public static Subcommand It { get; } = Subcommand.Of(
         "promote",
         "Promotes a standby without its source",
-        [Invocation.Cluster, Force, Drill, Invocation.Yes, Invocation.Minutes],
+        [Invocation.Cluster, Force, Drill, Invocation.Yes, Invocation.Minutes, Invocation.Verbose],
         RunAsync);
 
     private static async Task<int> RunAsync(Invocation run)
@@ -31,7 +31,7 @@ internal static class PromoteCommand
         {
             throw new PluginException(
                 "pass either --force, if the source is lost, or --drill, to rehearse a promotion. If the source " +
-                "still runs, use kubectl kv switchover, which loses no write");
+                "still runs, use the command switchover at its site, which loses no write");
         }
 
         RequireUnpromoted(await run.Change.ReadAsync());
@@ -43,7 +43,8 @@ internal static class PromoteCommand
         }
 
         await RestoreInPlace.CompleteAsync(run, Switchovers.Origin(nameof(PromotionMode.Forced)), newRevision: null);
-        ClusterView promoted = await run.Change.FollowAsync(each => each.TakesWrites || each.IsAsleep);
+        ClusterView promoted = await run.Change.FollowAsync(
+            each => each.TakesWrites || each.IsAsleep, run.Change.NewProgress().OfRestoredCluster);
         if (promoted.IsAsleep)
         {
             run.Screen.Line($"{run.Name} is promoted. {promoted.HibernationNotice}", Tone.Warning);
@@ -58,7 +59,7 @@ internal static class PromoteCommand
 
     private static void RequireUnpromoted(ClusterView cluster)
     {
-        string status = $"kubectl kv status {cluster.Arguments}";
+        string status = cluster.StatusCommand;
         if (cluster.Id == "" && cluster.Status.At(StatusField.Recovery) is not null)
             throw new PluginException($"a promotion or restore is under way, and goes on by itself. Run {status}");
         if (cluster.Id == "")
@@ -83,7 +84,7 @@ internal static class PromoteCommand
             screen.Line(
                 "The old source's archive is not marked yet, so the old source cannot learn that it was replaced. " +
                 "If it returns before the operator has written that mark, it takes writes, and you must stop it with " +
-                "kubectl kv hibernate. The condition SourceNotified shows the operator's attempts.",
+                "the command hibernate at its site. The condition SourceNotified shows the operator's attempts.",
                 Tone.Warning);
         }
 

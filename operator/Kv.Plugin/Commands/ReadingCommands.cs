@@ -10,76 +10,66 @@ using Kv.Plugin.Screens;
 
 namespace Kv.Plugin.Commands;
 
-/// <summary>The commands that only read, so that the rights of a viewer are enough for them.</summary>
+/// <summary>The commands that list the backups and write a report. The rights of a viewer are enough.</summary>
 internal static class ReadingCommands
 {
-    private const int ExitSeriousProblem = 2;
-
     private static readonly Option<string?> File = Invocation.Text("--output", "the file to write");
-
-    private static readonly Argument<string?> Wanted = new("cluster")
-    {
-        Description = "the name of the KvCluster; needed only if the namespace has several",
-        Arity = ArgumentArity.ZeroOrOne,
-    };
 
     public static Subcommand[] All { get; } =
     [
-        Subcommand.Of("status", "Shows the members, the backups, what is wrong and what to do", [Wanted], StatusAsync),
-        Subcommand.Of("backups", "Lists the snapshots and the archive's window", [Invocation.Cluster], BackupsAsync),
+        Subcommand.Of(
+            "backups", "Lists the snapshots and the archive's window",
+            [Invocation.Cluster, Invocation.Output], BackupsAsync),
         Subcommand.Of(
             "report", "Writes a zip file for a bug report, without data or Secrets",
             [Invocation.Cluster, File], ReportAsync),
     ];
 
-    private static async Task<int> StatusAsync(Invocation run)
-    {
-        Kubectl kubectl = run.Kubectl;
-        Task<JsonNode?> snapshots = kubectl.FindAsync(ClusterView.Snapshots);
-        string name = run.Of(Wanted) ?? (await kubectl.GetAsync(ClusterView.Resource)).Items("items") switch
-        {
-            [var only] => only.Name(),
-            [] => throw new PluginException("this namespace has no KvCluster. Choose another with --namespace"),
-            var all => throw new PluginException(
-                "this namespace has several KvClusters, so name one of " +
-                string.Join(", ", all.Select(each => each.Name()))),
-        };
-        var status = new StatusScreen(run.Screen, await ClusterView.ReadAsync(kubectl, name), DateTimeOffset.UtcNow);
-
-        // The pods are read after the status, because only newer information can show that the status is out of date.
-        JsonNode? pods = await kubectl.FindAsync("pods", $"--selector={ClusterView.PodsOf(name)}");
-        return status.Write(pods, await snapshots) ? 0 : ExitSeriousProblem;
-    }
-
     private static async Task<int> BackupsAsync(Invocation run)
     {
         // The cluster may be missing, because KvSnapshots outlive their cluster.
-        JsonNode list = await run.Kubectl.GetAsync(ClusterView.Snapshots);
         JsonNode? found = await run.Kubectl.FindAsync($"{ClusterView.Resource}/{run.Name}");
         var cluster = new ClusterView(found ?? JsonPaths.Nest("metadata.name", run.Name), run.Kubectl);
-        JsonNode[] snapshots = cluster.SnapshotsIn(list);
-        if (found is null && snapshots.Length == 0)
+        SnapshotList snapshots = await SnapshotList.ReadAsync(run.Kubectl, cluster);
+        if (found is null && snapshots.All.Length == 0)
             throw new PluginException($"found neither a KvCluster {run.Name} nor snapshots of one");
-        DateTimeOffset now = DateTimeOffset.UtcNow;
-        new StatusScreen(run.Screen, cluster, now).WriteBackups(list);
-        foreach (Problem missing in OldKeys.Find(cluster))
-            run.Screen.Line($"{missing.Message} {missing.Advice}", Tone.Warning);
-        if (snapshots.Length == 0)
-            return 0;
-        run.Screen.Line();
-        run.Screen.Table(
-            ["SNAPSHOT", "PHASE", "AGE", "REVISION", "SIZE", "LOCATION OR MESSAGE"],
-            snapshots.Select(each => (
-                new[]
-                {
-                    each.Name(),
-                    each.Text(SnapshotField.Phase) + (OldKeys.AreAllMissing(cluster, each) ? ",NoKey" : ""),
-                    Screen.Age(now - (each.Time(SnapshotField.CompletedAt) ?? each.Time("metadata.creationTimestamp"))),
-                    each.Text(SnapshotField.Revision), Screen.Bytes(each.Number(SnapshotField.Size)),
-                    each.Text(ClusterView.IsGood(each) ? SnapshotField.Location : SnapshotField.Message),
-                },
-                each.Text(SnapshotField.Phase) == SnapshotPhases.Failed ? Tone.Bad : Tone.Plain)));
+        if (run.WantsData)
+            run.WriteData(StatusFacts.Of(snapshots));
+        else
+            ShowBackups(run.Screen, snapshots, DateTimeOffset.UtcNow);
         return 0;
+    }
+
+    private static void ShowBackups(Screen screen, SnapshotList snapshots, DateTimeOffset now)
+    {
+        new StatusScreen(screen, snapshots.Cluster, now).WriteBackups(snapshots.Json);
+        foreach (Problem missing in OldKeys.Find(snapshots.Cluster))
+            screen.Line($"{missing.Message} {missing.Advice}", Tone.Warning);
+        if (snapshots.All.Length == 0)
+            return;
+        screen.Line();
+        screen.Table(
+            ["SNAPSHOT", "PHASE", "AGE", "REVISION", "SIZE", "LOCATION OR MESSAGE"], snapshots.All.Select(RowOf));
+        if (!snapshots.All.All(snapshots.HasObject))
+        {
+            screen.Line(
+                "NoObject: the KvSnapshot was deleted, but retention keeps the file. To restore such a snapshot, " +
+                "first get its object back by turning spec.snapshots.importExisting on.");
+        }
+
+        (string[] Cells, Tone Tone) RowOf(JsonNode snapshot)
+        {
+            string phase = snapshot.Text(SnapshotField.Phase);
+            string remarks = (snapshots.HasObject(snapshot) ? "" : ",NoObject") +
+                (OldKeys.AreAllMissing(snapshots.Cluster, snapshot) ? ",NoKey" : "");
+            string[] cells =
+            [
+                snapshot.Name(), phase + remarks, Screen.Age(now - ClusterView.TimeOf(snapshot)),
+                snapshot.Text(SnapshotField.Revision), Screen.Bytes(snapshot.Number(SnapshotField.Size)),
+                snapshot.Text(ClusterView.IsGood(snapshot) ? SnapshotField.Location : SnapshotField.Message),
+            ];
+            return (cells, phase == SnapshotPhases.Failed ? Tone.Bad : Tone.Plain);
+        }
     }
 
     private static async Task<int> ReportAsync(Invocation run)

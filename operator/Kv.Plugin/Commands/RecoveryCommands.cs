@@ -22,20 +22,15 @@ internal static class RecoveryCommands
         SpecField.Hibernated, SpecField.Paused, SpecField.DeletionProtection, SpecField.Standby,
     ];
 
-    private static readonly Option<string?> Snapshot = Text("--snapshot", "the KvSnapshot to restore");
-    private static readonly Option<string?> Survivor =
-        Text("--survivor", "the member whose data is kept; default: the member or the archive with the newest data");
+    private static readonly Option<string?> Snapshot = ObjectName("--snapshot", "the KvSnapshot to restore");
+    private static readonly Option<string?> Survivor = ObjectName(
+        "--survivor", "the member whose data is kept; default: the member or the archive with the newest data");
 
     private static readonly Option<int?> Old = new("--old-volumes")
     {
         Description = "return to the volumes that the recovery with this number has set aside",
         CustomParser = given =>
-        {
-            if (int.TryParse(given.Tokens[0].Value, CultureInfo.InvariantCulture, out int number))
-                return number;
-            given.AddError("--old-volumes needs the number of a recovery, which kubectl kv status shows");
-            return null;
-        },
+            ParseNumber(given, "--old-volumes needs the number of a recovery, from the line Set aside of the status"),
     };
 
     private static readonly Option<long?> NewRevision = new("--new-revision")
@@ -53,19 +48,19 @@ internal static class RecoveryCommands
     private static readonly Option<string?> AsOf =
         Text("--bucket-as-of", "read a versioned bucket as it was just before this time, or an age such as 2h");
 
-    private static readonly Option<string?> Into = Text("--into", "create this new cluster instead");
+    private static readonly Option<string?> Into = ObjectName("--into", "create this new cluster instead");
 
     public static Subcommand[] All { get; } =
     [
         Subcommand.Of(
             "restore",
             "Restores a moment of the archive or a snapshot, in place or into a new cluster",
-            [Cluster, .. ArchiveMoment.Options, Snapshot, Old, AsOf, Into, NewRevision, Yes, Minutes],
+            [Cluster, .. ArchiveMoment.Options, Snapshot, Old, AsOf, Into, NewRevision, Yes, Minutes, Verbose],
             RestoreAsync),
         Subcommand.Of(
             "recover",
             "Rebuilds a cluster that has lost its quorum",
-            [Cluster, Survivor, NewRevision, Yes, Minutes],
+            [Cluster, Survivor, NewRevision, Yes, Minutes, Verbose],
             RecoverAsync),
     ];
 
@@ -159,14 +154,15 @@ internal static class RecoveryCommands
             ["metadata"] = JsonPaths.Nest("name", name),
             ["spec"] = spec,
         });
-        ClusterView copy = await (run.Change with { Name = name }).FollowAsync(each =>
-            each.Says(ConditionTypes.Ready) || each.Says(ConditionTypes.Stalled) ||
-            each.Condition(ConditionTypes.Degraded).Text("reason") == Reasons.RestoreFailed);
+        ClusterView copy = await (run.Change with { Name = name }).FollowAsync(
+            each => each.Says(ConditionTypes.Ready) || each.Says(ConditionTypes.Stalled) ||
+                each.Condition(ConditionTypes.Degraded).Text("reason") == Reasons.RestoreFailed,
+            run.Change.NewProgress().OfNewCluster);
         if (!copy.Says(ConditionTypes.Ready))
         {
             throw new PluginException(
                 $"the cluster {name} was created, but is not ready. {copy.Status.Text(StatusField.Message)} To see " +
-                $"what to do, run kubectl kv status {copy.Arguments}");
+                $"what to do, run {copy.StatusCommand}");
         }
 
         run.Screen.Line($"{name} is ready. It has no backups of its own yet.", Tone.Good);

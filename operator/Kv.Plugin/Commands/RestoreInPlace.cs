@@ -18,7 +18,9 @@ internal static class RestoreInPlace
     public static async Task<int> RunAsync(Invocation run, JsonObject from, long? newRevision)
     {
         await CompleteAsync(run, from, newRevision);
-        ClusterView cluster = await run.Change.FollowAsync(each => each.IsUp || each.IsAsleep);
+        RestoreProgress progress = run.Change.NewProgress();
+        ClusterView cluster = await run.Change.FollowAsync(
+            each => each.IsUp || each.IsAsleep, progress.OfRestoredCluster);
         new StatusScreen(run.Screen, cluster, DateTimeOffset.UtcNow).WriteOldVolumes();
         run.Screen.Line($"{run.Name} is {(cluster.IsAsleep ? "restored, and hibernates" : "ready")}.", Tone.Good);
         return 0;
@@ -34,7 +36,7 @@ internal static class RestoreInPlace
         string withdrawal = $"kubectl delete kvr {created.Name()}{place}";
         if ((from[OriginField.Survivor] ?? from[OriginField.Standby]) is null)
             run.Screen.Line($"To withdraw the restore before the restored cluster serves, run {withdrawal}");
-        JsonNode restore = await run.Change.FollowAsync(entity, HasEnded, RestoreField.Message);
+        JsonNode restore = await run.Change.FollowRestoreAsync(entity, HasEnded);
         if (restore.Text(RestoreField.Phase) != nameof(RestorePhase.Done))
             throw new PluginException(restore.Text(RestoreField.Message));
         run.Screen.Line(restore.Text(RestoreField.Message), Tone.Strong);
@@ -68,8 +70,7 @@ internal static class RestoreInPlace
         JsonNode? restore = null;
         try
         {
-            restore = await change.FollowAsync(
-                entity, each => HasEnded(each) || IsAwaitingConfirmation(each), RestoreField.Message);
+            restore = await change.FollowRestoreAsync(entity, each => HasEnded(each) || IsAwaitingConfirmation(each));
             if (HasEnded(restore))
                 throw new PluginException(restore.Text(RestoreField.Message));
             if (newRevision is not null && (long?)restore.At(RestoreField.BasisNewRevision) != newRevision)

@@ -12,8 +12,8 @@ namespace Kv.Plugin.Commands;
 /// <summary>The commands that change a cluster without any risk of losing data.</summary>
 internal static class RoutineCommands
 {
-    private static readonly Option<string?> SnapshotName = Text("--name", "the name of the KvSnapshot");
-    private static readonly Argument<string> Leader = new("member") { Description = "the member that is to lead" };
+    private static readonly Option<string?> SnapshotName = ObjectName("--name", "the name of the KvSnapshot");
+    private static readonly Argument<string> Leader = Word("member", "the member that is to lead");
     private static readonly Option<bool> NoSnapshot = new("--without-snapshot") { Description = "take no snapshot" };
 
     public static Subcommand[] All { get; } =
@@ -41,7 +41,7 @@ internal static class RoutineCommands
             throw new PluginException(cluster.HibernationNotice);
         JsonNode destination = DestinationOf(cluster) ?? throw new PluginException(
             $"{run.Name} has no spec.snapshots.destination. To save a snapshot on this machine, run " +
-            $"kubectl kv ctl {cluster.Arguments} snapshot save FILE");
+            $"kubectl kv ctl {cluster.Arguments} snapshot save {run.Name}.db");
         string name = run.Of(SnapshotName) ?? $"{run.Name}-{DateTime.UtcNow:yyyyMMdd-HHmmss}";
         await run.Kubectl.CreateAsync(new JsonObject
         {

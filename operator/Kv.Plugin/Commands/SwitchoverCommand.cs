@@ -24,18 +24,17 @@ internal sealed class SwitchoverCommand(ClusterChange source, ClusterChange stan
     private static readonly Option<bool> CallOff =
         Invocation.Flag("--call-off", "end a switchover that has not promoted yet");
 
-    private static readonly Option<int> Seconds = new("--call-off-after")
-    {
-        Description = "seconds after which the switchover is called off, unless the standby has matched the seal",
-        DefaultValueFactory = _ => 120,
-    };
+    private static readonly Option<int> Seconds = Invocation.Number(
+        "--call-off-after",
+        "seconds after which the switchover is called off, unless the standby has matched the seal",
+        120);
 
     public static Subcommand It { get; } = Subcommand.Of(
         "switchover",
         "Moves a cluster to its standby without losing a write",
         [
             Invocation.Cluster, .. OtherSite.Options, CallOff, Seconds, OtherSite.Print, Invocation.Yes,
-            Invocation.Minutes,
+            Invocation.Minutes, Invocation.Verbose,
         ],
         run => run.Of(OtherSite.Print)
             ? new SwitchoverManifests(run.Change, OtherSite.Of(run)).PrintAsync(run.Of(CallOff))
@@ -66,7 +65,10 @@ internal sealed class SwitchoverCommand(ClusterChange source, ClusterChange stan
             await standby.Kubectl.PatchAsync(entity, JsonPaths.Nest(RestoreField.CallOff, true));
         }
 
-        restore = await standby.FollowAsync(entity, RestorePhases.HasEnded, RestoreField.Message);
+        // The stages describe a promotion that goes as planned.
+        restore = callsOff || failure is not null
+            ? await standby.FollowAsync(entity, RestorePhases.HasEnded, RestoreField.Message)
+            : await standby.FollowRestoreAsync(entity, RestorePhases.HasEnded);
         if (restore.Text(RestoreField.UnsealKey) is { Length: > 0 } key)
         {
             await LiftAsync(key, SealOf(restore));
@@ -74,7 +76,7 @@ internal sealed class SwitchoverCommand(ClusterChange source, ClusterChange stan
         }
 
         if (restore.Text(RestoreField.Phase) != nameof(RestorePhase.Done))
-            throw new PluginException(DescribeFailure(restore));
+            throw new PluginException(DescribeFailure(restore, source, standby));
         await FinishAsync(from);
         return callsOff ? throw new PluginException("it was too late to call the switchover off") : 0;
     }
@@ -137,7 +139,7 @@ internal sealed class SwitchoverCommand(ClusterChange source, ClusterChange stan
             if (from.Status.Text(StatusField.SealStep) != nameof(SealStep.Sealed))
                 return $"The source was not sealed. {from.Status.Text(StatusField.SealMessage)}";
             source.Screen.Line("The source is sealed, and accepts no writes.", Tone.Strong);
-            await (standby with { Timeout = limit }).FollowAsync(entity, IsDecided, RestoreField.Message);
+            await (standby with { Timeout = limit }).FollowRestoreAsync(entity, IsDecided);
             return null;
         }
         catch (PluginException exception)
@@ -171,7 +173,7 @@ internal sealed class SwitchoverCommand(ClusterChange source, ClusterChange stan
 
     private async Task LiftAsync(string key, string seal)
     {
-        await RequireUnpromotedAsync(standby);
+        await RequireUnpromotedAsync(source.Title, standby);
         await source.AnnotateAsync(Names.Unseal, key);
         await source.FollowAsync(
             each => each.Status.Text(StatusField.SealStep) is nameof(SealStep.Lifted) or nameof(SealStep.Refused) &&

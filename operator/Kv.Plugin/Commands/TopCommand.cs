@@ -17,12 +17,12 @@ internal static class TopCommand
 
     private static readonly Option<string?> Prefix = Invocation.Text("--prefix", "show only the keys below it");
     private static readonly Option<string?> Separator = Invocation.Text("--separator", "ends a level; default: /");
-    private static readonly Option<int> Depth = Number("--depth", "the levels in a prefix", 2);
-    private static readonly Option<int> Limit = Number("--limit", "the rows to show", 20);
+    private static readonly Option<int> Depth = Invocation.Number("--depth", "the levels in a prefix", 2);
+    private static readonly Option<int> Limit = Invocation.Number("--limit", "the rows to show", 20);
     private static readonly Option<bool> Callers = new("--callers") { Description = "show the member's callers" };
 
-    private static readonly Option<int> History =
-        Number("--history", "the most revisions to read from a member that does not count its usage", 1_000_000);
+    private static readonly Option<int> History = Invocation.Number(
+        "--history", "the most revisions to read from a member that does not count its usage", 1_000_000);
 
     private static readonly Option<string> Order = new Option<string>("--sort")
     {
@@ -34,12 +34,9 @@ internal static class TopCommand
         "Shows the prefixes with the most keys, bytes and writes, or the busiest callers",
         [
             Invocation.Cluster, Prefix, Depth, Separator, Order, Limit, Callers, History, Invocation.Member,
-            Invocation.Secret,
+            Invocation.Secret, Invocation.Output,
         ],
         RunAsync);
-
-    private static Option<int> Number(string name, string description, int usual) =>
-        new(name) { Description = description, DefaultValueFactory = _ => usual };
 
     private static async Task<int> RunAsync(Invocation run)
     {
@@ -73,15 +70,24 @@ internal static class TopCommand
 
     private static void ShowUsage(Invocation run, PrefixesResponse usage)
     {
+        QuotaRow[] fullest =
+        [
+            .. usage.Quotas.OrderByDescending(each => each.IsExceeded).ThenByDescending(ShareOf).Take(run.Of(Limit)),
+        ];
+        if (run.WantsData)
+        {
+            run.WriteData(UsageFacts.Of(Largest(run, usage.Prefixes), fullest));
+            return;
+        }
+
         ShowPrefixes(run, usage.Prefixes, "HISTORY");
         run.Screen.Line("WRITES and HISTORY count old values and deletions, which stay until the next compaction.");
         if (usage.Quotas.Count == 0)
             return;
-        var fullest = usage.Quotas.OrderByDescending(each => each.IsExceeded).ThenByDescending(ShareOf);
         run.Screen.Line();
         run.Screen.Table(
             ["QUOTA", "BYTES", "HISTORY", "STATE"],
-            fullest.Take(run.Of(Limit)).Select(each => (
+            fullest.Select(each => (
                 new[]
                 {
                     each.Usage.Prefix, $"{Screen.Bytes(each.Usage.Bytes)} of {Screen.Bytes(each.BytesMax)}",
@@ -96,16 +102,24 @@ internal static class TopCommand
 
     private static void ShowCallers(Invocation run, IReadOnlyList<CallerRow> callers)
     {
+        IEnumerable<CallerRow> busiest = callers
+            .OrderByDescending(each => run.Of(Order) == "bytes" ? each.ResponseBytes : each.Requests)
+            .Take(run.Of(Limit));
+        if (run.WantsData)
+        {
+            run.WriteData(UsageFacts.Of(busiest));
+            return;
+        }
+
         run.Screen.Table(
             ["CALLER", "KIND", "REQUESTS", "RESPONSES"],
-            callers.OrderByDescending(each => run.Of(Order) == "bytes" ? each.ResponseBytes : each.Requests)
-                .Take(run.Of(Limit)).Select(each => (
-                    new[] { each.Name, each.Kind, Screen.Count(each.Requests), Screen.Bytes(each.ResponseBytes) },
-                    Tone.Plain)));
+            busiest.Select(each => (
+                new[] { each.Name, each.Kind, Screen.Count(each.Requests), Screen.Bytes(each.ResponseBytes) },
+                Tone.Plain)));
         run.Screen.Line("These are the calls to one member since it started. Seeing them needs the root role.");
     }
 
-    private static void ShowPrefixes(Invocation run, IReadOnlyList<PrefixRow> rows, string lastColumn)
+    private static IEnumerable<PrefixRow> Largest(Invocation run, IEnumerable<PrefixRow> rows)
     {
         var sorted = rows.OrderByDescending(each => run.Of(Order) switch
         {
@@ -114,11 +128,14 @@ internal static class TopCommand
             "writes" => each.OldRevisions,
             _ => each.Bytes + each.HistoryBytes,
         });
+        return sorted.Take(run.Of(Limit));
+    }
+
+    private static void ShowPrefixes(Invocation run, IReadOnlyList<PrefixRow> rows, string lastColumn) =>
         run.Screen.Table(
             ["PREFIX", "KEYS", "BYTES", "WRITES", lastColumn],
-            sorted.Take(run.Of(Limit)).Select(each => Row(each.Prefix, [each], Tone.Plain))
+            Largest(run, rows).Select(each => Row(each.Prefix, [each], Tone.Plain))
                 .Append(Row($"all {Screen.Count(rows.Count)}", rows, Tone.Strong)));
-    }
 
     private static (string[], Tone) Row(string prefix, IReadOnlyList<PrefixRow> parts, Tone tone) =>
     (
@@ -146,6 +163,12 @@ internal static class TopCommand
                 HistoryBytes = each.Value.WrittenBytes,
             }),
         ];
+        if (run.WantsData)
+        {
+            run.WriteData(UsageFacts.Of(Largest(run, rows), quotas: []));
+            return;
+        }
+
         ShowPrefixes(run, rows, "WRITTEN");
         run.Screen.Line(usage.Revisions is (var first and > 0, var last)
             ? $"Writes are those of the revisions {first} to {last}. They take up space until they are compacted."
@@ -155,7 +178,7 @@ internal static class TopCommand
         {
             if (quiet.Elapsed.TotalSeconds < 2)
                 return;
-            Console.Error.WriteLine($"Read {Screen.Count(keys)} keys.");
+            Screen.Note($"Read {Screen.Count(keys)} keys.");
             quiet.Restart();
         }
     }

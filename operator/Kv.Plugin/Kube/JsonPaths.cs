@@ -65,5 +65,11 @@ internal static class JsonPaths
         return patch;
     }
 
-    public static JsonArray CopyOf(IEnumerable<JsonNode> items) => new([.. items.Select(each => each.DeepClone())]);
+    /// <summary>Returns a copy of the field at a path, which can become part of another object.</summary>
+    public static JsonNode? Copy(this JsonNode? node, string path) => node.At(path)?.DeepClone();
+
+    public static JsonArray CopyOf(IEnumerable<JsonNode> items) => ArrayOf(items, each => each.DeepClone());
+
+    public static JsonArray ArrayOf<T>(IEnumerable<T> items, Func<T, JsonNode?> convert) =>
+        new([.. items.Select(convert)]);
 }

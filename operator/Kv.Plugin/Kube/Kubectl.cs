@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Text;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 
 namespace Kv.Plugin.Kube;
@@ -27,9 +28,9 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
     public string? Context =>
         Flags.LastOrDefault(each => each.StartsWith("--context=", StringComparison.Ordinal))?.Split('=', 2)[1];
 
-    /// <summary>The context and namespace that the user has given, as flags with a leading space.</summary>
+    /// <summary>The global flags and the namespace that the user has given, each with a leading space.</summary>
     public string Place =>
-        (Context is null ? "" : $" --context={Context}") + (Namespace is null ? "" : $" -n {Namespace}");
+        string.Concat(QuotedFlags.Select(flag => $" {flag}")) + (Namespace is null ? "" : $" -n {Quote(Namespace)}");
 
     /// <summary>The global flags, quoted for a shell. If a flag is repeated, only its last value is kept, because
     /// kubectl also uses only the last one.</summary>
@@ -60,7 +61,7 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
     public Task<string> RunAsync(params string[] arguments) => SendAsync(null, arguments);
 
     public async Task<JsonNode> GetAsync(params string[] arguments) =>
-        JsonNode.Parse(await RunAsync(["get", "--output=json", .. arguments]))!;
+        Parse(await RunAsync(["get", "--output=json", .. arguments]));
 
     /// <summary>Gets an object or a list. Returns null after any failure, for example if the object is missing or the
     /// user may not read it.</summary>
@@ -81,11 +82,11 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
     public async Task<JsonNode?> GetIfExistsAsync(string entity)
     {
         string json = await RunAsync("get", "--output=json", "--ignore-not-found", entity);
-        return string.IsNullOrWhiteSpace(json) ? null : JsonNode.Parse(json);
+        return string.IsNullOrWhiteSpace(json) ? null : Parse(json);
     }
 
     public async Task<JsonNode> CreateAsync(JsonNode entity, params string[] flags) =>
-        JsonNode.Parse(await SendAsync(entity, ["create", "--output=json", "--filename=-", ManagerFlag, .. flags]))!;
+        Parse(await SendAsync(entity, ["create", "--output=json", "--filename=-", ManagerFlag, .. flags]));
 
     /// <summary>Overwrites an existing object.</summary>
     public Task ReplaceAsync(JsonNode entity) => SendAsync(entity, ["replace", "--filename=-", ManagerFlag]);
@@ -105,6 +106,18 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
         word.All(each => char.IsAsciiLetterOrDigit(each) || "-_=./:@".Contains(each))
             ? word
             : $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'";
+
+    private static JsonNode Parse(string output)
+    {
+        try
+        {
+            return JsonNode.Parse(output)!;
+        }
+        catch (JsonException)
+        {
+            throw new PluginException("kubectl has printed something other than the JSON that was asked for");
+        }
+    }
 
     // The first kubectl call of the process runs alone, because each of several concurrent calls would ask the user to
     // log in.

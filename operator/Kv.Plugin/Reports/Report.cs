@@ -58,7 +58,8 @@ internal sealed partial class Report(Kubectl kubectl, ClusterView cluster, ZipAr
     {
         using var text = new StringWriter();
         var clean = new ClusterView(JsonNode.Parse(_redaction.OfObjects(cluster.Json))!);
-        new StatusScreen(new Screen(text, TextReader.Null, 120, hasColor: false), clean, DateTimeOffset.UtcNow).Write(
+        var plain = new Screen(text, TextReader.Null, 120, hasColor: false);
+        new StatusScreen(plain, clean, DateTimeOffset.UtcNow) { IsVerbose = true }.Write(
             pods is null ? null : JsonPaths.Nest("items", JsonPaths.CopyOf(pods)),
             JsonPaths.Nest("items", JsonPaths.CopyOf(snapshots)));
         return text.ToString();

@@ -65,6 +65,10 @@ internal sealed class Screen(TextWriter output, TextReader input, int width, boo
     /// <summary>Writes text unchanged, because it is meant for a file or another program.</summary>
     public void Raw(string text) => output.WriteLine(text);
 
+    /// <summary>Writes a line to the standard error, where it does not disturb a script that reads the output.
+    /// </summary>
+    public static void Note(string text) => Console.Error.WriteLine(Clean(text));
+
     public void Fact(string label, string text)
     {
         foreach ((int index, string line) in Wrap(text, width - LabelWidth).Index())

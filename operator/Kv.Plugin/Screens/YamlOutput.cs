@@ -4,8 +4,8 @@ using System.Text.RegularExpressions;
 
 namespace Kv.Plugin.Screens;
 
-/// <summary>Prints manifests as YAML, and everything else as comments, so that the output can be saved or applied.
-/// </summary>
+/// <summary>Prints manifests and data as YAML, and everything else as comments, so that the output can be saved or
+/// applied.</summary>
 internal sealed partial class YamlOutput(Screen screen)
 {
     private const int CommentWidth = 110;
@@ -28,6 +28,8 @@ internal sealed partial class YamlOutput(Screen screen)
     }
 
     public void Manifest(JsonNode manifest) => screen.Raw(string.Join('\n', LinesOf(manifest).Prepend("---")));
+
+    public void Document(JsonNode data) => screen.Raw(string.Join('\n', LinesOf(data)));
 
     private static IEnumerable<string> LinesOf(JsonNode? node) => node switch
     {

@@ -20,7 +20,7 @@ internal static class JoiningMembers
     {
         // The wait ends at its own limit, even if --wait-minutes is shorter, because a timeout would be an error.
         await (promoted with { Timeout = TimeSpan.MaxValue }).HappensWithinAsync(
-            WaitMax, each => each.IsUp || LacksNode(each), each => each.Status.Text(StatusField.Message));
+            WaitMax, each => each.IsUp || LacksNode(each), promoted.NewProgress().OfRestoredCluster);
         ClusterView cluster = await promoted.ReadAsync();
         if (cluster.IsUp)
         {
@@ -31,7 +31,7 @@ internal static class JoiningMembers
         promoted.Screen.Line(
             $"Warning: {cluster.Name} takes writes, but only {cluster.Status.Number(StatusField.ReadyReplicas) ?? 0} " +
             $"of its {cluster.Spec.Text(SpecField.Replicas)} members are ready. The operator goes on adding the " +
-            $"others. To see what they wait for, run kubectl kv status {cluster.Arguments}",
+            $"others. To see what they wait for, run {cluster.StatusCommand}",
             Tone.Warning);
     }
 

@@ -37,7 +37,7 @@ internal sealed class SwitchoverManifests(ClusterChange source, ClusterChange st
         else if (restore.Text(RestoreField.Phase) == nameof(RestorePhase.Done))
             PrintEnd(from, to);
         else if (RestorePhases.HasEnded(restore))
-            throw new PluginException(DescribeFailure(restore));
+            throw new PluginException(DescribeFailure(restore, source, standby));
         else if (restore.Text(RestoreField.Phase) == nameof(RestorePhase.Switching))
             PrintWait(restore, callsOff ? "It is too late to call the switchover off. " : "");
         else if (callsOff)
@@ -103,7 +103,7 @@ internal sealed class SwitchoverManifests(ClusterChange source, ClusterChange st
 
     private async Task PrintUnsealAsync(ClusterView from, string key)
     {
-        await RequireUnpromotedAsync(standby);
+        await RequireUnpromotedAsync(from.Arguments, standby);
         _output.Comment($"The switchover is called off. To lift the seal, add this to the source, {from.Arguments}:");
         _output.Fragment(Annotation(Names.Unseal, key));
     }

@@ -51,7 +51,7 @@ internal static class Switchovers
         string seal = from.Status.Text(StatusField.SealId);
         if (Array.Find(all, each => SourceOf(each) == from.Id && SealOf(each) == seal) is { } found)
             return found;
-        await RequireUnpromotedAsync(standby);
+        await RequireUnpromotedAsync(from.Arguments, standby);
         throw new PluginException(from.IsReplaced
             ? $"a standby has replaced {from.Arguments}. Name the cluster that serves first"
             : $"{from.Arguments} has the seal {seal}, but {standby.Title} has no KvRestore for it. Check that this " +
@@ -60,14 +60,15 @@ internal static class Switchovers
                 $"{Names.Unseal}=force-{seal}");
     }
 
-    public static async Task RequireUnpromotedAsync(ClusterChange standby)
+    /// <param name="source">The arguments that name the source in a suggested command.</param>
+    public static async Task RequireUnpromotedAsync(string source, ClusterChange standby)
     {
         ClusterView to = await standby.ReadAsync();
         if (to.Id != "" || to.Status.At(StatusField.Recovery) is not null)
         {
             throw new PluginException(
                 "the standby has been promoted since the source was sealed, so the source must stay sealed. Unless " +
-                "the source has stopped by itself, stop it with kubectl kv hibernate");
+                $"the source has stopped by itself, stop it with kubectl kv hibernate {source}");
         }
     }
 
@@ -119,9 +120,9 @@ internal static class Switchovers
 
     /// <summary>Builds the error for a switchover that has ended without a promotion, and without a key for the seal.
     /// </summary>
-    public static string DescribeFailure(JsonNode restore) =>
+    public static string DescribeFailure(JsonNode restore, ClusterChange source, ClusterChange standby) =>
         $"{restore.Text(RestoreField.Message)} The source stays sealed, so it takes no writes. To see what to do, " +
-        "run kubectl kv status at both sites";
+        $"run kubectl kv status {standby.Title}, and kubectl kv status {source.Title}";
 
     /// <summary>Builds the message that the user gets once the standby accepts writes.</summary>
     public static string MoveNotice(ClusterView promoted)

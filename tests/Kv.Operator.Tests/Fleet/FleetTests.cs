@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Net;
+using System.Text.RegularExpressions;
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Client;
@@ -8,6 +9,7 @@ using Kv.Kubernetes.Configuration;
 using Kv.Kubernetes.Metrics;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Archives;
+using Kv.Operator.Tests.Plugin;
 using Kv.Operator.Tests.Sandbox;
 using Kv.Sandbox.ApiServer;
 using Kv.Sandbox.Client;
@@ -63,6 +65,26 @@ public sealed class FleetTests(ITestOutputHelper output) : IAsyncLifetime
         Assert.True(running.FirstError is null, running.FirstError);
         Assert.InRange(perSecond, 0, RequestsPerSecondMax);
         Assert.InRange(running.PeakBytes, 0, MemoryLimit);
+    }
+
+    [Fact]
+    public async Task The_plugin_lists_the_fleet_in_seconds_with_two_requests()
+    {
+        await FormAsync();
+
+        // At this level, kubectl logs the URL of each request.
+        using var kubectl = new ScriptedKubectl(
+            $"PATH=${{PATH#*:}} exec kubectl --kubeconfig={ConfigFile} --cache-dir=cache --v=6 \"$@\" 2>> log");
+        long start = Stopwatch.GetTimestamp();
+        (_, string shown, string error) = await kubectl.RunPluginAsync("status --all-namespaces");
+        double seconds = Stopwatch.GetElapsedTime(start).TotalSeconds;
+
+        int requests = Regex.Count(kubectl.Read("log"), @"GET.*https://\S*/v1/\w");
+        Report("kubectl kv status --all-namespaces, s", seconds);
+        Report("Its requests for objects", requests);
+        Assert.True(Regex.Count(shown, @"(?m)^team\d+/kv\d+ .* 3/3 ") == Clusters, shown + error);
+        Assert.Equal(2, requests);
+        Assert.InRange(seconds, 0, 5);
     }
 
     /// <summary>Together, the annotations are larger than the operator's heap under the chart's limit.</summary>

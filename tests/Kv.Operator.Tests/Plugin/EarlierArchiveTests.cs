@@ -157,6 +157,22 @@ public sealed class EarlierArchiveTests : IDisposable
         AssertIsAccepted("--timeline=1 --to=10", output);
     }
 
+    [Theory]
+    [InlineData("history west --of=/a --limit=1", "\n    kubectl kv undo west --prefix=/a\n")]
+    [InlineData("history west --of=/a --limit=1 -o yaml", "^- time: .*\n  timeline: 2\n  key: \"a\\\\u001bb\"\n$")]
+    [InlineData("lost-writes west -o yaml", "^- time: ")]
+    public async Task Neither_a_change_nor_a_note_of_a_Job_can_control_the_terminal(string command, string shown)
+    {
+        Finish(1, "A note\e[2J.\n" + """[{"time":"2026-01-31T11:00:00Z","timeline":2,"key":"a\u001bb"}]""");
+        Finish(2, "[]");
+
+        (_, string output, string error) = await _kubectl.RunPluginAsync(command);
+
+        Assert.Matches(shown, output);
+        Assert.Contains("A note [2J.", error, Ordinal);
+        Assert.DoesNotContain('\e', output);
+    }
+
     [Fact]
     public async Task The_lost_writes_have_flags_of_the_plugin()
     {

@@ -47,8 +47,8 @@ public sealed class EarlierLifeTests
     }
 
     [Fact]
-    public void A_cluster_from_copied_volumes_is_healthy_beside_foreign_snapshots() => Assert.Matches(
-        "(?s)ready\nThe cluster is healthy.*Warning: ForeignBackups",
+    public void A_cluster_from_copied_volumes_is_not_said_to_lack_data() => Assert.Matches(
+        "ready\n\nWarning: ForeignBackups",
         StatusOf("\"copiedAt\": \"2026-01-31T14:00:00Z\"", hasForeignBackups: true, null));
 
     [Theory]

@@ -27,7 +27,7 @@ public sealed class PluginTests
     }
 
     [Theory]
-    [InlineData("True True True", 3, "Running, 3 of 3 ready.*is healthy.*Observed +3m ago")]
+    [InlineData("True True True", 3, "Running, 3 of 3 ready.*is healthy(?!.*3m)")]
     [InlineData("True True False", 2, "Running, 2 of 3 ready.*is healthy")]
     [InlineData("True True", 3, "Unknown, 2 of 3 ready\n\nFault: PodsNotReady.*demo-2 +Voter +down")]
     [InlineData("False False False", 3, "Unknown, 0 of 3 ready\n\nFault: PodsNotReady.* NotReady")]
@@ -164,12 +164,26 @@ public sealed class PluginTests
     }
 
     [Fact]
-    public void A_healthy_cluster_with_broken_backups_says_so_at_the_top()
+    public void Broken_backups_come_first_and_the_recommendations_are_one_last_line()
     {
         V1KvCluster cluster = PageSamples.Healthy("demo");
-        cluster.Status.Conditions = [new() { Type = "BackupReady", Status = "False", Reason = "TooOld" }];
+        PageSamples.Set(cluster, "BackupReady", "False", "TooOld");
 
-        Assert.Matches("(?s)Do not rely on its backups.*MEMBER.*TooOld", StatusOf(cluster, DateTimeOffset.UtcNow));
+        string screen = StatusOf(cluster, DateTimeOffset.UtcNow);
+
+        Assert.Matches(@"(?s)ready\n\n.*TooOld.*MEMBER.*\nProduction +lacks \d+ of [^\n]*--verbose lists\n$", screen);
+        Assert.DoesNotContain("healthy", screen, Ordinal);
+    }
+
+    [Fact]
+    public void The_missing_recommendations_are_listed_on_request_and_need_no_attention()
+    {
+        using var text = new StringWriter();
+        var view = new ClusterView(JsonNode.Parse(KubernetesJson.Serialize(PageSamples.Healthy("demo")))!);
+        var screen = new Screen(text, TextReader.Null, int.MaxValue, hasColor: false);
+
+        Assert.True(new StatusScreen(screen, view, DateTimeOffset.UtcNow) { IsVerbose = true }.Write(null, null));
+        Assert.Matches("(?s)Production +lacks:\n.* - the archive ", text.ToString());
     }
 
     [Fact]
@@ -198,7 +212,7 @@ public sealed class PluginTests
         string status = StatusOf(cluster, DateTimeOffset.UtcNow);
 
         Assert.Contains("PolicyMissing", status, StringComparison.Ordinal);
-        Assert.DoesNotContain("Do not rely", status, StringComparison.Ordinal);
+        Assert.DoesNotContain("Suspended", status, StringComparison.Ordinal);
     }
 
     [Fact]

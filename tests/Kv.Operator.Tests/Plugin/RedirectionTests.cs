@@ -141,7 +141,7 @@ public sealed class RedirectionTests : IDisposable
 
         string screen = PluginTests.StatusOf(cluster, DateTimeOffset.UtcNow);
 
-        Assert.Matches($"Fault: {reason}\n  What to do: .*\n +kubectl kv {command}", screen);
+        Assert.Matches($"Fault: {reason}\n  What to do [a-z]+: .*\n +kubectl kv {command}", screen);
         Assert.DoesNotMatch("kv promote|Promotable=False", screen);
     }
 

@@ -46,8 +46,8 @@ public sealed class RestoreCommandTests
     }
 
     [Theory]
-    [InlineData(8L, "revisions 8 to 8, timeline 1")]
-    [InlineData(null, "no moment of timeline 1")]
+    [InlineData(8L, "revisions 8 to 8\n")]
+    [InlineData(null, "no moment\n")]
     public void A_restorable_range_without_a_first_second_shows_no_times(long? first, string expected)
     {
         DateTime now = DateTime.UtcNow;

@@ -176,7 +176,7 @@ public sealed class StandbyPlanTests
         "phase": "Standby", "conditions": [{ "type": "Available", "status": "False", "reason": "Standby" },
           { "type": "Promotable", "status": "True", "reason": "WithWarnings", "message": "No CA." }]
         """,
-        "(?s)encrypted backups.*Warning: Promotable=True .WithWarnings.\n  No CA")]
+        "(?s)Warning: Promotable=True .WithWarnings.\n  No CA.*Production +lacks")]
     [InlineData(
         """
         "phase": "Hibernated", "hibernation": { "step": "Asleep" }, "archive": { "replaced": true },

@@ -49,6 +49,7 @@ public sealed class PluginBackupTests : RealNodeTest
         await Kv.RunAsync("ctl", "demo", "del", "--prefix", "/shop/");
         await Kv.RunAsync("ctl", "demo", "put", "/later", "x");
         Assert.Matches(@"(?s)/shop/ +0 +0 B +2 .*/shop/ +0 B of ", await Kv.RunAsync("top", "demo"));
+        Assert.Matches("- prefix: /shop/\n +keys: 0\n", await Kv.RunAsync("top", "demo", "-o", "yaml"));
         await cluster.UntilAsync("archive it", current => current.Status.Archive?.UntilRevision >= 4);
         Assert.Matches("(?s)Restorable +20.*monday +Done", await Kv.RunAsync("backups", "demo"));
 

@@ -76,7 +76,7 @@ public sealed partial class ReasonTests
             if (fault is null || fault.Message.Contains('\n', StringComparison.Ordinal))
                 continue;
             Assert.Contains(
-                $"Fault: {fault.Reason}\n  {fault.Message}\n  What to do: ", screen, StringComparison.Ordinal);
+                $"Fault: {fault.Reason}\n  {fault.Message}\n  What to do ", screen, StringComparison.Ordinal);
         }
 
         Assert.All(Documented().Where(each => each is ("Degraded", not "AllMembersServe")), each =>

@@ -1,0 +1,77 @@
+using System.Text.Json.Nodes;
+using Kv.Operator.Api;
+using Kv.Plugin.EarlierReleases;
+using Kv.Plugin.Fields;
+using Kv.Plugin.Kube;
+
+namespace Kv.Plugin.Clusters;
+
+/// <summary>The answer to whether a cluster needs attention. A cluster's screen, its line in a fleet, the output for
+/// scripts and the exit code are all made from this answer, so that they agree.</summary>
+internal sealed class ClusterHealth
+{
+    private static readonly string[] Levels = [Urgencies.Now, Urgencies.Today, Urgencies.Soon, "None"];
+
+    /// <param name="pods">The list of the members' pods. It is null if the user may not list pods.</param>
+    /// <param name="snapshots">The list of the namespace's KvSnapshots. It is null if they were not read.</param>
+    public ClusterHealth(ClusterView cluster, JsonNode? pods, JsonNode? snapshots, DateTimeOffset now)
+    {
+        (Cluster, Pods) = (cluster, new MemberPods(cluster, pods));
+        Problem[] lostData = EarlierLife.Of(cluster) is { } life ? [life.ToWarning(snapshots)] : [];
+        Problems = [.. lostData.Concat(Diagnosis.Of(cluster, Pods, now)).OrderBy(each => RankOf(UrgencyOf(each)))];
+    }
+
+    public ClusterView Cluster { get; }
+
+    public MemberPods Pods { get; }
+
+    /// <summary>All that is wrong, the worst first.</summary>
+    public IReadOnlyList<Problem> Problems { get; }
+
+    public bool NeedsAttention => Problems.Count > 0;
+
+    /// <summary>The urgency of the worst problem, or "None".</summary>
+    public string Attention => NeedsAttention ? UrgencyOf(Problems[0]) : Levels[^1];
+
+    public string Phase => IsOutdated ? "Unknown" : Cluster.Status.At(StatusField.Phase)?.Text() ?? "Unknown";
+
+    /// <summary>The number of members that should be ready.</summary>
+    public long MemberCount => Math.Max(Cluster.Spec.Number(SpecField.Replicas) ?? 0, Cluster.Members.Length);
+
+    /// <summary>What the operator says that the cluster is doing. It is null if the problems contradict or repeat that
+    /// message.</summary>
+    public string? Message
+    {
+        get
+        {
+            bool isOldSource = Cluster is { IsAsleep: true, IsReplaced: true };
+            string message = isOldSource ? Cluster.HibernationNotice : Cluster.Status.Text(StatusField.Message);
+            if (Cluster.HasStoppedFollowing)
+                message = PromotableText.RemoveFrom(message);
+
+            // The message of a ready cluster either calls the cluster healthy, or sums up its problems.
+            bool isSuperseded = IsOutdated || (Cluster.Says(ConditionTypes.Ready) && NeedsAttention);
+            return isSuperseded || Problems.Any(each => each.Message == message) ? null : message;
+        }
+    }
+
+    private bool IsOutdated => Problems.Any(Diagnosis.ShowsOutdatedStatus);
+
+    public static string UrgencyOf(Problem problem) => problem.IsSerious ? Urgencies.Now : Urgencies.Soon;
+
+    /// <summary>Returns a number that sorts the most urgent first.</summary>
+    public static int RankOf(string attention) => Array.IndexOf(Levels, attention);
+
+    /// <summary>Describes a member's health in one word, which is "ok", "down" or the name of an alarm unless the
+    /// member is asleep, joining or leaving.</summary>
+    public string HealthOf(JsonNode member) => member switch
+    {
+        _ when Cluster.IsAsleep => "asleep",
+        _ when member.Items(MemberField.Alarms) is [var alarm, ..] => alarm.Text(),
+        _ when Pods.Contradicts(member) => "down",
+        _ when member.IsTrue(MemberField.Healthy) => "ok",
+        _ when member.Text(MemberField.Phase) is MemberPhases.Joining or MemberPhases.Leaving =>
+            member.Text(MemberField.Phase).ToLowerInvariant(),
+        _ => "down",
+    };
+}

@@ -1,0 +1,47 @@
+using Kv.Operator.Api;
+using Kv.Plugin.Screens;
+
+namespace Kv.Plugin.Clusters;
+
+/// <summary>Shows one problem: what is wrong, what to do and how soon, and the command to begin with.</summary>
+internal sealed class ProblemScreen(Screen screen, ClusterView cluster)
+{
+    public static Tone ToneOf(string attention) => attention == Urgencies.Soon ? Tone.Warning : Tone.Bad;
+
+    public void Write(Problem problem)
+    {
+        bool isFault = ClusterHealth.UrgencyOf(problem) != Urgencies.Soon;
+        Write($"{(isFault ? "Fault" : "Warning")}: {problem.Reason}", problem);
+    }
+
+    public void Write(string title, Problem problem)
+    {
+        string urgency = ClusterHealth.UrgencyOf(problem);
+        screen.Line();
+        screen.Line(title, ToneOf(urgency));
+        if (problem.Message.Length > 0)
+            WriteMessage(problem);
+        if (problem.Advice.Length > 0)
+        {
+            string advice = cluster.WithScope(problem.Advice);
+            screen.Line($"What to do {urgency.ToLowerInvariant()}: {advice}", Tone.Strong, indent: 2);
+        }
+
+        if (problem.Command is { } command)
+            screen.Command(command);
+    }
+
+    /// <summary>The messages of a new cluster that waits have commands on lines of their own.</summary>
+    private void WriteMessage(Problem problem)
+    {
+        bool hasCommands = problem.Reason is Reasons.EarlierLife or Reasons.BackupsUnreadable;
+        string message = cluster.WithScope(problem.Message);
+        foreach (string line in hasCommands ? message.Split('\n') : [message])
+        {
+            if (hasCommands && line.StartsWith("kubectl ", StringComparison.Ordinal))
+                screen.Command(line);
+            else
+                screen.Line(line, indent: 2);
+        }
+    }
+}
