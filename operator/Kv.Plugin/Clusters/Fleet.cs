@@ -8,13 +8,12 @@ namespace Kv.Plugin.Clusters;
 /// <param name="spansNamespaces">Whether to read all namespaces, instead of only that of the calls.</param>
 internal sealed class Fleet(Kubectl kubectl, bool spansNamespaces)
 {
-    // kubectl would otherwise make one request for each 500 objects.
-    private string[] ListFlags => ["--chunk-size=0", $"--all-namespaces={(spansNamespaces ? "true" : "false")}"];
+    private bool? _getsRaw;
 
     /// <param name="selector">A label selector for the KvClusters. If it is null, all are listed.</param>
     public async Task<ClusterView[]> ListAsync(string? selector)
     {
-        JsonNode list = await kubectl.GetAsync([ClusterView.Resource, $"--selector={selector}", .. ListFlags]);
+        JsonNode list = await GetListAsync(ClusterView.Resource, selector ?? "");
         return [.. list.Items("items").Select(each => new ClusterView(each, kubectl))];
     }
 
@@ -22,12 +21,11 @@ internal sealed class Fleet(Kubectl kubectl, bool spansNamespaces)
     /// only newer information can show that a status is out of date.</summary>
     public async Task<ClusterHealth[]> AssessAsync(ClusterView[] clusters)
     {
-        JsonNode? pods =
-            await kubectl.FindAsync(["pods", $"--selector={Names.AppName}={Names.AppNameValue}", .. ListFlags]);
+        JsonNode? pods = await FindListAsync("pods", $"{Names.AppName}={Names.AppNameValue}");
 
         // A fleet has many times more snapshots than clusters, and only the advice on an earlier life needs them.
         bool needsSnapshots = clusters.Any(each => EarlierLife.Of(each) is not null);
-        JsonNode? snapshots = needsSnapshots ? await kubectl.FindAsync([ClusterView.Snapshots, .. ListFlags]) : null;
+        JsonNode? snapshots = needsSnapshots ? await FindListAsync(ClusterView.Snapshots, selector: "") : null;
 
         Func<string, JsonNode?> podsOf = Split(
             pods, each => $"{each.Text("metadata.namespace")}/{each.At("metadata.labels")?[Names.Cluster]}");
@@ -41,6 +39,36 @@ internal sealed class Fleet(Kubectl kubectl, bool spansNamespaces)
                 .ThenBy(each => each.Cluster.Namespace, StringComparer.Ordinal)
                 .ThenBy(each => each.Cluster.Name, StringComparer.Ordinal),
         ];
+    }
+
+    /// <summary>Lists the objects with one request. By default, kubectl makes one for each 500 objects.</summary>
+    /// <param name="resource">A resource of Kubernetes' core group, or one of ours with its group.</param>
+    private async Task<JsonNode> GetListAsync(string resource, string selector)
+    {
+        _getsRaw ??= spansNamespaces && await kubectl.CanGetRawAsync();
+        if (_getsRaw is false)
+        {
+            string[] scope = spansNamespaces ? ["--all-namespaces"] : [];
+            return await kubectl.GetAsync([resource, $"--selector={selector}", "--chunk-size=0", .. scope]);
+        }
+
+        string path = resource.Split('.') is [var plural, _, ..]
+            ? $"/apis/{ResourceKinds.ApiVersion}/{plural}"
+            : $"/api/v1/{resource}";
+        return await kubectl.GetRawAsync($"{path}?labelSelector={Uri.EscapeDataString(selector)}");
+    }
+
+    /// <summary>Returns null if the list cannot be read, because the status is useful without it.</summary>
+    private async Task<JsonNode?> FindListAsync(string resource, string selector)
+    {
+        try
+        {
+            return await GetListAsync(resource, selector);
+        }
+        catch (PluginException)
+        {
+            return null;
+        }
     }
 
     /// <summary>Takes a list apart, and returns a function that gives the list of the items with a key. If the list

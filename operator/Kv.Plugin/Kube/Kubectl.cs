@@ -63,6 +63,23 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
     public async Task<JsonNode> GetAsync(params string[] arguments) =>
         Parse(await RunAsync(["get", "--output=json", .. arguments]));
 
+    /// <summary>Returns the API server's answer as it is. For a large list, that is much faster than
+    /// <see cref="GetAsync"/>, for which kubectl decodes and encodes each object.</summary>
+    public async Task<JsonNode> GetRawAsync(string path) => Parse(await RunAsync("get", $"--raw={path}"));
+
+    /// <summary>Whether <see cref="GetRawAsync"/> is sure to reach the right site. It is not if the server's URL has a
+    /// path, by which a proxy such as Rancher selects the site, because older kubectl releases drop that path.
+    /// </summary>
+    public async Task<bool> CanGetRawAsync()
+    {
+        JsonNode config = Parse(await RunAsync("config", "view", "--output=json"));
+        string site = Named("contexts", Context ?? config.Text("current-context")).Text("context.cluster");
+        string server = Named("clusters", site).Text("cluster.server");
+        return Uri.TryCreate(server, UriKind.Absolute, out Uri? url) && url.AbsolutePath == "/";
+
+        JsonNode? Named(string list, string name) => Array.Find(config.Items(list), each => each.Text("name") == name);
+    }
+
     /// <summary>Gets an object or a list. Returns null after any failure, for example if the object is missing or the
     /// user may not read it.</summary>
     public async Task<JsonNode?> FindAsync(params string[] arguments)

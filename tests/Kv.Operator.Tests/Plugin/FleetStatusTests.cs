@@ -10,9 +10,12 @@ namespace Kv.Operator.Tests.Plugin;
 public sealed class FleetStatusTests : IDisposable
 {
     private const string Script = """
+        case "$*" in
+        *config*jsonpath*) echo shop; exit;;
+        *config*view*) cat config; exit;;
+        esac
         echo "$*" >> calls
         case "$*" in
-        *config*view*) echo shop;;
         *kvclusters*/*) cat one;;
         *kvclusters*) cat clusters;;
         *pods*) cat pods;;
@@ -21,6 +24,14 @@ public sealed class FleetStatusTests : IDisposable
         """;
 
     private readonly ScriptedKubectl _kubectl = new(Script);
+
+    public FleetStatusTests() => _kubectl.Write("config", """
+        { "current-context": "east",
+          "contexts": [{ "name": "east", "context": { "cluster": "e" } },
+            { "name": "proxied", "context": { "cluster": "p" } }],
+          "clusters": [{ "name": "e", "cluster": { "server": "https://east.example:6443" } },
+            { "name": "p", "cluster": { "server": "https://proxy.example/sites/p" } }] }
+        """);
 
     [Fact]
     public async Task Twelve_clusters_are_listed_worst_first_with_a_first_command_for_each_that_needs_attention()
@@ -63,19 +74,22 @@ public sealed class FleetStatusTests : IDisposable
         Assert.Matches("(?s)team1/kv1: MemberRepaired.*\n +kubectl .*kv1.* -n team1", output);
     }
 
-    [Fact]
-    public async Task The_requests_are_the_same_for_any_number_of_clusters()
+    [Theory]
+    [InlineData("status -A", "--raw=")]
+    [InlineData("status -A --context=proxied", "--chunk-size=0 --all-namespaces")]
+    [InlineData("status", "--chunk-size=0")]
+    public async Task The_requests_are_the_same_for_any_number_of_clusters(string command, string singleRequest)
     {
         Serve(Healthy(2));
-        Assert.Equal(0, (await _kubectl.RunPluginAsync("status -A")).Code);
+        Assert.Equal(0, (await _kubectl.RunPluginAsync(command)).Code);
         string few = _kubectl.Read("calls");
         _kubectl.Write("calls", "");
         Serve(Healthy(1000));
 
-        (int code, string output, _) = await _kubectl.RunPluginAsync("status -A");
+        (int code, string output, _) = await _kubectl.RunPluginAsync(command);
 
         Assert.Equal((0, few), (code, _kubectl.Read("calls")));
-        Assert.Matches("^(get .* --chunk-size=0 .*\n){2}$", few);
+        Assert.Matches($"^(.*get .*{singleRequest}.*\n){{2}}$", few);
         Assert.EndsWith("\nNo cluster needs attention.\n", output, Ordinal);
     }
 
