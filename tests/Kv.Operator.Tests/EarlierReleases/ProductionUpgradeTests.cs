@@ -195,10 +195,10 @@ public sealed class ProductionUpgradeTests(ITestOutputHelper output) : IAsyncLif
     private async Task ChangeVersionAsync(PageWalk page, string release, ScenarioLoad load)
     {
         page.Placeholders["VERSION"] = release;
-        await page.Open("Upgrade a cluster").RunAsync("kv status");
+        await page.Open("Upgrade a cluster").RepeatAsync("kv status");
         await page.RunAsync("helm upgrade demo");
         await UntilSoundAsync(release);
-        string status = await page.Skip().RunAsync("kv status");
+        string status = await page.Skip().RepeatAsync("kv status");
         Assert.Matches($"(?s)demo: Running.*\nVersion [^\n]*release {release}\n", status);
         await load.MoreAsync(20, ScenarioCluster.WaitTimeout);
         await load.MustAgreeNowAsync();

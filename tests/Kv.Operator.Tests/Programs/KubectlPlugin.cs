@@ -21,7 +21,13 @@ internal sealed class KubectlPlugin(string kubeconfig, string space)
 
     /// <summary>Asserts the exit code, and returns the output and the errors.</summary>
     /// <param name="typed">The answer to a question.</param>
-    public async Task<string> ExpectAsync(int code, string typed, params string[] arguments)
+    public Task<string> ExpectAsync(int code, string typed, params string[] arguments) =>
+        CallAsync([code], typed, arguments);
+
+    /// <summary>Returns a cluster's status, whether or not the cluster needs attention.</summary>
+    public Task<string> StatusAsync(string cluster) => CallAsync([0, 2], "", ["status", cluster]);
+
+    private async Task<string> CallAsync(int[] codes, string typed, string[] arguments)
     {
         var start = new System.Diagnostics.ProcessStartInfo(
             "bash", ["-c", "printf %s \"$0\" | kubectl kv \"$@\"", typed, "--namespace", space, .. arguments]);
@@ -29,7 +35,8 @@ internal sealed class KubectlPlugin(string kubeconfig, string space)
             start.Environment[name] = value;
         (int actual, string output, string error) = await Tool.TryAsync(start, WaitTimeout);
         TestContext.Current.TestOutputHelper?.WriteLine($"$ kubectl kv {string.Join(' ', arguments)}\n{output}{error}");
-        Assert.True(actual == code, $"kubectl kv {string.Join(' ', arguments)} ended with {actual}:\n{output}{error}");
+        Assert.True(
+            codes.Contains(actual), $"kubectl kv {string.Join(' ', arguments)} ended with {actual}:\n{output}{error}");
         return output + error;
     }
 }

@@ -81,7 +81,7 @@ public sealed class RotationScenarios(ScenarioFixture site) : IClassFixture<Scen
             return watching.IsCompleted;
         });
         await watching;
-        string status = await new KubectlPlugin(site.KubeconfigPath, site.Space).RunAsync("status", "planes");
+        string status = await new KubectlPlugin(site.KubeconfigPath, site.Space).StatusAsync("planes");
         Assert.Matches(@"(?s)CA rotation, step 2 of 2.*refuse-clients=old-certificates-.*\n  - \d+\.", status);
 
         await WriteUntilAsync("the rotation to end", async () =>

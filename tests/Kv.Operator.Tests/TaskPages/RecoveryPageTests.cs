@@ -23,7 +23,7 @@ public sealed class RecoveryPageTests : PageTest
         PageWalk page = new PageWalk(QuorumPage, Shell).Open("Steps");
         await page.RunAsync("kv status", code: 2);
         Assert.EndsWith("\ndemo is ready.\n", await page.RunAsync("kv recover"), Ordinal);
-        await page.RunAsync("kv status");
+        await page.RepeatAsync("kv status");
         Assert.Equal("first", await GetAsync("a"));
 
         await PutAsync("a", "second");

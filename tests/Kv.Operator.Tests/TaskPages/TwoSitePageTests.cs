@@ -34,7 +34,7 @@ public sealed class TwoSitePageTests : IAsyncLifetime
         await using var west = new ScenarioCluster(_west, "demo");
         PageWalk tasks = Open(TasksPage, "Create a standby");
         await tasks.RunAsync("kv standby");
-        await tasks.RunAsync("kv status");
+        await tasks.RepeatAsync("kv status");
 
         await SealAsync(east);
         await tasks.Open("Call a switchover off").RunAsync("--call-off");
