@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Text;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 
 namespace Kv.Plugin.Kube;
@@ -27,9 +28,9 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
     public string? Context =>
         Flags.LastOrDefault(each => each.StartsWith("--context=", StringComparison.Ordinal))?.Split('=', 2)[1];
 
-    /// <summary>The context and namespace that the user has given, as flags with a leading space.</summary>
+    /// <summary>The global flags and the namespace that the user has given, each with a leading space.</summary>
     public string Place =>
-        (Context is null ? "" : $" --context={Context}") + (Namespace is null ? "" : $" -n {Namespace}");
+        string.Concat(QuotedFlags.Select(flag => $" {flag}")) + (Namespace is null ? "" : $" -n {Quote(Namespace)}");
 
     /// <summary>The global flags, quoted for a shell. If a flag is repeated, only its last value is kept, because
     /// kubectl also uses only the last one.</summary>
@@ -60,7 +61,24 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
     public Task<string> RunAsync(params string[] arguments) => SendAsync(null, arguments);
 
     public async Task<JsonNode> GetAsync(params string[] arguments) =>
-        JsonNode.Parse(await RunAsync(["get", "--output=json", .. arguments]))!;
+        Parse(await RunAsync(["get", "--output=json", .. arguments]));
+
+    /// <summary>Returns the API server's answer as it is. For a large list, that is much faster than
+    /// <see cref="GetAsync"/>, for which kubectl decodes and encodes each object.</summary>
+    public async Task<JsonNode> GetRawAsync(string path) => Parse(await RunAsync("get", $"--raw={path}"));
+
+    /// <summary>Whether <see cref="GetRawAsync"/> is sure to reach the right site. It is not if the server's URL has a
+    /// path, by which a proxy such as Rancher selects the site, because older kubectl releases drop that path.
+    /// </summary>
+    public async Task<bool> CanGetRawAsync()
+    {
+        JsonNode config = Parse(await RunAsync("config", "view", "--output=json"));
+        string site = Named("contexts", Context ?? config.Text("current-context")).Text("context.cluster");
+        string server = Named("clusters", site).Text("cluster.server");
+        return Uri.TryCreate(server, UriKind.Absolute, out Uri? url) && url.AbsolutePath == "/";
+
+        JsonNode? Named(string list, string name) => Array.Find(config.Items(list), each => each.Text("name") == name);
+    }
 
     /// <summary>Gets an object or a list. Returns null after any failure, for example if the object is missing or the
     /// user may not read it.</summary>
@@ -81,11 +99,11 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
     public async Task<JsonNode?> GetIfExistsAsync(string entity)
     {
         string json = await RunAsync("get", "--output=json", "--ignore-not-found", entity);
-        return string.IsNullOrWhiteSpace(json) ? null : JsonNode.Parse(json);
+        return string.IsNullOrWhiteSpace(json) ? null : Parse(json);
     }
 
     public async Task<JsonNode> CreateAsync(JsonNode entity, params string[] flags) =>
-        JsonNode.Parse(await SendAsync(entity, ["create", "--output=json", "--filename=-", ManagerFlag, .. flags]))!;
+        Parse(await SendAsync(entity, ["create", "--output=json", "--filename=-", ManagerFlag, .. flags]));
 
     /// <summary>Overwrites an existing object.</summary>
     public Task ReplaceAsync(JsonNode entity) => SendAsync(entity, ["replace", "--filename=-", ManagerFlag]);
@@ -105,6 +123,18 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
         word.All(each => char.IsAsciiLetterOrDigit(each) || "-_=./:@".Contains(each))
             ? word
             : $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'";
+
+    private static JsonNode Parse(string output)
+    {
+        try
+        {
+            return JsonNode.Parse(output)!;
+        }
+        catch (JsonException)
+        {
+            throw new PluginException("kubectl has printed something other than the JSON that was asked for");
+        }
+    }
 
     // The first kubectl call of the process runs alone, because each of several concurrent calls would ask the user to
     // log in.
