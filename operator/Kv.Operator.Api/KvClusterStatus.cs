@@ -21,7 +21,7 @@ public sealed class KvClusterStatus : ApiModel
     [Description("One-word summary of the cluster's state, such as Running. See conditions for details.")]
     public string? Phase { get; set; }
 
-    [Description("What the operator is doing or waiting for.")]
+    [Description("What the operator is doing or waiting for. If it is idle, the worst problem, if any.")]
     public string? Message { get; set; }
 
     [Description("Number of members, including those that are joining and excluding those that are being removed.")]
@@ -175,8 +175,11 @@ public sealed class KvClusterStatus : ApiModel
     [Description("The newest moment that the snapshots or the archive can restore. Unset if there is no backup.")]
     public DateTime? RestorableUntil { get; set; }
 
+    [Description("What holds the restorable data: Archive, Snapshot or Standby. None if there is no backup.")]
+    public string? Backup { get; set; }
+
     [ItemsMaximum(KvProblem.CountMax)]
-    [Description("All that is wrong, the worst first. Absent if nobody has to do anything.")]
+    [Description("All that is wrong, the worst first. Absent if no person has to act.")]
     public IList<KvProblem>? Problems { get; set; }
 
     [ItemsMaximum(32)]

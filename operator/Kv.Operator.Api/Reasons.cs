@@ -29,6 +29,8 @@ public static class Reasons
     public const string Corrupt = nameof(Corrupt);
     public const string UnexpectedMembers = nameof(UnexpectedMembers);
     public const string TooFewMembers = nameof(TooFewMembers);
+    public const string SharedNode = nameof(SharedNode);
+    public const string SharedZone = nameof(SharedZone);
 
     // The storage, a restore or a recovery has a problem.
     public const string StoreFull = nameof(StoreFull);
@@ -36,6 +38,7 @@ public static class Reasons
     public const string LowMemory = nameof(LowMemory);
     public const string CannotGrow = nameof(CannotGrow);
     public const string CannotShrink = nameof(CannotShrink);
+    public const string VolumeLost = nameof(VolumeLost);
     public const string DataLost = nameof(DataLost);
     public const string RestoreFailed = nameof(RestoreFailed);
     public const string RecoveryRefused = nameof(RecoveryRefused);
@@ -61,6 +64,11 @@ public static class Reasons
     // The snapshots, the archive or a standby have a problem.
     public const string SecretMissing = nameof(SecretMissing);
     public const string ClaimMissing = nameof(ClaimMissing);
+    public const string NoneLeft = nameof(NoneLeft);
+    public const string IdentityMismatch = nameof(IdentityMismatch);
+    public const string IdentityMissing = nameof(IdentityMissing);
+    public const string ImageTooOld = nameof(ImageTooOld);
+    public const string RetentionStalled = nameof(RetentionStalled);
     public const string PodNotRunning = nameof(PodNotRunning);
     public const string Behind = nameof(Behind);
     public const string CatchingUp = nameof(CatchingUp);
@@ -86,5 +94,7 @@ public static class Reasons
     public const string NoneYet = nameof(NoneYet);
     public const string Archiving = nameof(Archiving);
     public const string AllBound = nameof(AllBound);
+    public const string Growing = nameof(Growing);
+    public const string Importing = nameof(Importing);
     public const string Prepared = nameof(Prepared);
 }

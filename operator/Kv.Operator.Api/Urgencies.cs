@@ -11,4 +11,7 @@ public static class Urgencies
 
     /// <summary>Nothing is missing yet, but it will be unless a person acts within days.</summary>
     public const string Soon = nameof(Soon);
+
+    /// <summary>No person has to act. This is the value of status.attention for an empty list of problems.</summary>
+    public const string None = nameof(None);
 }

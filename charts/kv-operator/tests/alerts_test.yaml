@@ -113,6 +113,17 @@ tests:
     - exp_labels: { namespace: data, kvcluster: bad, severity: warning }
 - interval: 1m
   input_series:
+  - { series: 'kvcluster_problem{namespace="data",kvcluster="bad",reason="UserRefused"}', values: '1x60' }
+  - { series: 'kvcluster_problem{namespace="data",kvcluster="good",reason="MemberDown"}', values: '1x60' }
+  alert_rule_test:
+  - eval_time: 29m
+    alertname: KvClusterNeedsAttention
+  - eval_time: 30m
+    alertname: KvClusterNeedsAttention
+    exp_alerts:
+    - exp_labels: { namespace: data, kvcluster: bad, reason: UserRefused, severity: warning }
+- interval: 1m
+  input_series:
   - { series: 'kvcluster_condition{namespace="data",kvcluster="bad",type="Paused"}', values: '1x1500' }
   - { series: 'kvcluster_condition{namespace="data",kvcluster="good",type="Paused"}', values: '0x1500' }
   alert_rule_test:

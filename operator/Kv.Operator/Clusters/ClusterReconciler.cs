@@ -55,6 +55,9 @@ public sealed class ClusterReconciler(
     /// this property is null, every cluster gets a finalizer.</summary>
     public DeletionWatch? Deletions { get; init; }
 
+    /// <summary>Returns what a cluster's KvSnapshots and KvUsers add to its status, without making a request.</summary>
+    public Func<V1KvCluster, RelatedState> Related { get; set; } = _ => RelatedState.None;
+
     /// <summary>Moves one KvCluster a step towards its spec. A first pass plans from the operator's caches. If it
     /// chooses an action that changes something, a second pass reads from the API server, plans again and acts, because
     /// the caches may be stale.</summary>
@@ -126,6 +129,8 @@ public sealed class ClusterReconciler(
         // 2. Observe: read the pods and volumes, and ask each member for its state. This step changes nothing.
         var observer = new ClusterObserver(objects, client, calls, _zones, clock);
         Observation observation = await observer.ObserveAsync(preparation, state, token);
+        RelatedState related = Related(cluster);
+        observation = observation.With(related.Problems) with { NewestSnapshot = related.NewestSnapshot };
 
         // The rest of step 1 has to wait until here, because its writes depend on what the members have answered.
         observation = await _memberPreparer.PrepareAsync(preparation, observation, state, token);

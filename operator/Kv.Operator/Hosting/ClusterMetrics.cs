@@ -35,6 +35,9 @@ internal sealed class ClusterMetrics
         Observe(meter, "kvcluster_condition", "1 if the condition is true, otherwise 0, by condition type.", each =>
             ConditionsOf(each).Select(condition =>
                 Sample(each, condition.Status == "True" ? 1 : 0, ("type", condition.Type))));
+        Observe(meter, "kvcluster_problem", "1 for each reason in status.problems, with its urgency.", each =>
+            (each.Status.Problems ?? []).DistinctBy(problem => problem.Reason)
+                .Select(problem => Sample(each, 1, ("reason", problem.Reason), ("urgency", problem.Urgency ?? ""))));
         Observe(meter, "kvcluster_degraded", "1 while the cluster is degraded, by reason.", each =>
             ConditionsOf(each).Where(condition => condition is { Type: ConditionTypes.Degraded, Status: "True" })
                 .Select(condition => Sample(each, 1, ("reason", condition.Reason))));

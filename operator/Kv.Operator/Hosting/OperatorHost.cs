@@ -14,6 +14,7 @@ using Kv.Operator.Backups.Archives;
 using Kv.Operator.Backups.Restores;
 using Kv.Operator.Backups.Schedules;
 using Kv.Operator.Backups.Snapshots;
+using Kv.Operator.Backups.Snapshots.Deletion;
 using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Clusters;
 using Kv.Operator.Clusters.Configuration;
@@ -153,7 +154,9 @@ internal static class OperatorHost
             Pace = new FleetPace(services.Get<CachedObjects>().CountClusters),
         })
         .AddSingleton<IClusterEvents, RecordedEvents>()
-        .AddSingleton<ISnapshotEvents, RecordedEvents>()
+        .AddSingleton(services => new FailedDeletions(
+            ActivatorUtilities.CreateInstance<RecordedEvents>(services), TimeProvider.System))
+        .AddSingleton<ISnapshotEvents>(services => services.Get<FailedDeletions>())
         .AddSingleton<MemberChannels>()
         .AddSingleton<GrpcMemberClient>()
         .AddSingleton<IMemberClient>(services => services.Get<GrpcMemberClient>())

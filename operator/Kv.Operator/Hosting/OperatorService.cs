@@ -8,7 +8,9 @@ using Kv.Kubernetes.Metrics;
 using Kv.Kubernetes.Reconciliation;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Archives;
+using Kv.Operator.Backups.Snapshots.Deletion;
 using Kv.Operator.Backups.Snapshots.Model;
+using Kv.Operator.Clusters;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Hosting.Caches;
 using Kv.Operator.Hosting.CommandLine;
@@ -43,7 +45,7 @@ internal sealed class OperatorService(
 
         // The constructors of these two controllers register them with the runtime, so resolving them is enough.
         _ = services.GetRequiredService<DeletionController>();
-        _ = services.GetRequiredService<UserControllers>();
+        var users = services.GetRequiredService<UserControllers>();
         services.GetRequiredService<RuntimeMetrics>().Meter.CreateObservableGauge(
             "kv_operator_build_info",
             () => new Measurement<double>(1, KeyValuePair.Create<string, object?>("release", Releases.Current)),
@@ -51,10 +53,14 @@ internal sealed class OperatorService(
         Informer<V1KvSnapshot> snapshots = runtime.GetInformer<V1KvSnapshot>(_followed);
         snapshots.Shrink = new CacheShrinker().Shrink;
         snapshots.AddIndex(ByCluster, snapshot => [$"{snapshot.Namespace()}/{snapshot.Spec.Cluster}"]);
+        IEnumerable<V1KvSnapshot> SnapshotsOf(V1KvCluster cluster) =>
+            snapshots.ByIndex(ByCluster, $"{cluster.Namespace()}/{cluster.Name()}");
         _ = new ClusterMetrics(
             services.GetRequiredService<RuntimeMetrics>().Meter,
             runtime.GetInformer<V1KvCluster>(_followed).List,
-            cluster => snapshots.ByIndex(ByCluster, $"{cluster.Namespace()}/{cluster.Name()}"));
+            SnapshotsOf);
+        services.GetRequiredService<ClusterReconciler>().Related =
+            new RelatedObjects(SnapshotsOf, users.UsersOf, services.GetRequiredService<FailedDeletions>()).StateOf;
         return base.StartAsync(cancellationToken);
     }
 

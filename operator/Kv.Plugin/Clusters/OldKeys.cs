@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Kv.Plugin.Advising;
+using Kv.Operator.Problems;
 using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 
@@ -8,9 +8,8 @@ namespace Kv.Plugin.Clusters;
 /// <summary>Reports the private keys that older backups need, but that the cluster's identity Secret lacks.</summary>
 internal static class OldKeys
 {
-    public static IEnumerable<Problem> Find(ClusterView cluster) => MissingIn(cluster).Select(key => Problem.Warning(
-        ProblemAdvice.BackupKeyMissing,
-        $"Older backups need the private key of {key}, which the identity Secret lacks."));
+    public static IEnumerable<Problem> Find(ClusterView cluster) =>
+        MissingIn(cluster).Select(key => Problem.From(ProblemList.OfMissingKey(key)));
 
     /// <summary>Whether a snapshot cannot be decrypted, because the private keys of all its recipients are missing.
     /// </summary>
@@ -24,7 +23,7 @@ internal static class OldKeys
         return recipients.Length > 0 && recipients.All(each => MissingIn(cluster).Contains(each.Text()));
     }
 
-    private static IEnumerable<string> MissingIn(ClusterView cluster) =>
+    public static IEnumerable<string> MissingIn(ClusterView cluster) =>
         cluster.Status.Items(StatusField.SnapshotsOldKeys)
             .Concat(cluster.Status.Items(StatusField.ArchiveOldKeys))
             .Where(key => key.Text(OldKeyField.Missing) == "true")

@@ -7,13 +7,10 @@ internal static class SiteHints
 {
     /// <summary>Builds a plugin command that is run against the source, and names the standby with flags.</summary>
     /// <param name="verb">The subcommand, which is "standby" or "switchover".</param>
-    public static string Command(string verb, ClusterView source, ClusterView standby)
-    {
-        string context = standby.Context is { } named ? Kubectl.Quote(named) : "\"$(kubectl config current-context)\"";
-        return $"kubectl kv {verb} {source.Arguments}" +
-            (standby.Context == source.Context ? "" : $" --to-context={context}") +
-            FlagsFor(source, standby.Namespace, standby.Name);
-    }
+    public static string Command(string verb, ClusterView source, ClusterView standby) =>
+        $"kubectl kv {verb} {source.Arguments}" +
+        (standby.Context == source.Context ? "" : $" --to-context={ContextOf(standby)}") +
+        FlagsFor(source, standby.Namespace, standby.Name);
 
     /// <summary>Builds the command that makes the old source a standby of a promoted cluster. The command has a
     /// placeholder for the old source's context, because the promoted cluster does not know that context.</summary>
@@ -46,8 +43,18 @@ internal static class SiteHints
         $"kubectl kv standby NEW-SOURCE --context=NEW-SITE -n ITS-NAMESPACE {ContextFlagOf(standby)} " +
         $"--to-namespace={standby.Namespace} --to-cluster={standby.Name}";
 
-    private static string ContextFlagOf(ClusterView standby) =>
-        $"--to-context={Kubectl.Quote(standby.Context ?? "THIS-SITE")}";
+    /// <summary>Returns the flags for a command whose --context names the other site. They make the standby's context
+    /// the target, and keep the user's other flags, such as the kubeconfig.</summary>
+    private static string ContextFlagOf(ClusterView standby)
+    {
+        string flags = standby.Scope[$"-n {standby.Namespace}".Length..];
+        if (standby.Context is { } context)
+            flags = flags.Replace($" {Kubectl.Quote($"--context={context}")}", "", StringComparison.Ordinal);
+        return $"--to-context={ContextOf(standby)}{flags}";
+    }
+
+    private static string ContextOf(ClusterView cluster) =>
+        cluster.Context is { } named ? Kubectl.Quote(named) : "\"$(kubectl config current-context)\"";
 
     private static string FlagsFor(ClusterView source, string @namespace, string name) =>
         (@namespace == source.Namespace ? "" : $" --to-namespace={@namespace}") +

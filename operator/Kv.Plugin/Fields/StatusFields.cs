@@ -21,6 +21,7 @@ internal static class StatusField
     public static readonly string AuthorityRotation = PathOf(nameof(KvClusterStatus.AuthorityRotation));
     public static readonly string AuthorityRotationOverride =
         PathOf(nameof(KvClusterStatus.AuthorityRotationOverride));
+    public static readonly string CertificatesExpireAt = PathOf(nameof(KvClusterStatus.CertificatesExpireAt));
     public static readonly string ClusterId = PathOf(nameof(KvClusterStatus.ClusterId));
     public static readonly string Conditions = PathOf(nameof(KvClusterStatus.Conditions));
     public static readonly string CopiedAt = PathOf(nameof(KvClusterStatus.CopiedAt));
@@ -62,6 +63,15 @@ internal static class StatusField
     public static readonly string TlsPeerMode = PathOf(nameof(KvClusterStatus.Tls.Peer.Mode));
     public static readonly string TlsSettingsClient = PathOf(nameof(KvClusterStatus.Tls.Settings.Client));
     public static readonly string Version = PathOf(nameof(KvClusterStatus.Version));
+}
+
+/// <summary>The paths of fields within an item of status.problems.</summary>
+internal static class ProblemField
+{
+    public static readonly string Advice = PathOf(nameof(KvProblem.Advice));
+    public static readonly string Message = PathOf(nameof(KvProblem.Message));
+    public static readonly string Reason = PathOf(nameof(KvProblem.Reason));
+    public static readonly string Urgency = PathOf(nameof(KvProblem.Urgency));
 }
 
 /// <summary>The paths of fields within an item of status.members.</summary>

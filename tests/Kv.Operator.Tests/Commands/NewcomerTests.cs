@@ -34,10 +34,10 @@ public sealed class NewcomerTests(DetachedSandbox sandbox) : IClassFixture<Detac
         string yaml = await Kubectl.RunAsync("get", "kvc", "demo", "-o", "yaml");
         string wide = await Kubectl.RunAsync("get", "kvc", "-o", "wide");
 
-        Assert.Equal(["NAME", "VERSION", "REPLICAS", "READY", "LEADER", "PHASE", "AGE", "OBSERVED"], Words(lines[0]));
-        string[] demo = Words(lines[1]);
-        Assert.Equal(("demo", "3", "3", "Running"), (demo[0], demo[2], demo[3], demo[5]));
-        Assert.StartsWith("demo-", demo[4], StringComparison.Ordinal);
+        Assert.Equal(
+            "NAME ATTENTION REPLICAS READY PHASE BACKUP BACKUP-AGE RELEASE AGE OBSERVED".Split(' '), Words(lines[0]));
+        Assert.Equal(["demo", "None", "3", "3", "Running", "None"], Words(lines[1])[..6]);
+        Assert.Matches(@"VERSION +LEADER.*\n.* demo-\d ", wide);
         Assert.Contains("The cluster is healthy and matches its spec.", wide, StringComparison.Ordinal);
         Assert.Contains("type: Ready", yaml, StringComparison.Ordinal);
         Assert.Contains("name: demo-2", yaml, StringComparison.Ordinal);

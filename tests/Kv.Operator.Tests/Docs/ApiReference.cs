@@ -24,7 +24,7 @@ internal static class ApiReference
         - KvRestore: [spec](#kvrestore-spec), [status](#kvrestore-status),
           [validation rules](#kvrestore-validation-rules)
 
-        To judge a cluster, read `status.problems` and [four conditions](troubleshooting.md#what-to-watch). The
+        To judge a cluster, read `status.attention` and [`status.problems`](troubleshooting.md#what-to-watch). The
         operator's own [bookkeeping](#kvcluster-bookkeeping) is listed apart, after each status.
 
         In a field's path, `[]` stands for each item of a list and `{}` for each value of a map. A field marked

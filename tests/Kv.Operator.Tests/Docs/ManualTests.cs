@@ -13,14 +13,10 @@ public sealed class ManualTests
     [Fact]
     public void Every_problem_that_blocks_the_operator_or_that_the_plugin_finds_has_a_row_with_its_steps()
     {
-        string[] foundByPlugin =
-        [
-            .. typeof(ProblemAdvice).GetProperties().Where(each => each.PropertyType == typeof(ProblemAdvice))
-                .Select(each => each.Name),
-        ];
+        string[] foundByPlugin = [.. ProblemAdvice.All.Select(each => each.Reason)];
         string firstCells = string.Concat(Find(TextOf(TroubleshootingTables.Page), @"(?m)^\|([^|]+)\|"));
 
-        Assert.Contains("BackupKeyMissing", foundByPlugin);
+        Assert.Contains("StaleStatus", foundByPlugin);
         Assert.All(
             foundByPlugin.Concat(Enum.GetNames<BlockReason>()),
             name => Assert.Contains($"`{name}`", firstCells, StringComparison.Ordinal));

@@ -1,11 +1,14 @@
+extern alias plugin;
+
 using System.Text.RegularExpressions;
 using Kv.Operator.Tests.Programs;
 using Kv.Plugin.Advising;
+using plugin::Kv.Operator.Problems;
 
 namespace Kv.Operator.Tests.Docs;
 
-/// <summary>Generates the tables of advice in docs/troubleshooting.md from the plugin's advice. The rest of that page
-/// is written by hand, and stays as it is.</summary>
+/// <summary>Generates the tables of advice in docs/troubleshooting.md from the advice in the code. The rest of that
+/// page is written by hand, and stays as it is.</summary>
 internal static class TroubleshootingTables
 {
     public const string Page = "docs/troubleshooting.md";
@@ -15,37 +18,23 @@ internal static class TroubleshootingTables
         string page = File.ReadAllText(Path.Combine(ChartFiles.Root, Page));
         foreach ((string heading, ReasonAdvice[] entries) in ReasonAdvice.Sections)
         {
-            IEnumerable<string> rows =
-                entries.Select(each => Row($"`{each.Reason}`", each.Meaning.Markdown, each.Steps.Markdown));
-            page = ReplaceTable(page, $"### {heading}", ["Reason", "Meaning", "What to do"], rows);
+            IEnumerable<string> rows = entries.Select(each =>
+                Row($"`{each.Reason}`", each.Urgency, each.Meaning.Markdown, each.Steps.Markdown));
+            page = ReplaceTable(page, $"### {heading}", ["Reason", "Urgency", "Meaning", "What to do"], rows);
         }
 
-        return ReplaceTable(page, "## Warnings and other faults", ["It reports", "Steps"], WarningRows());
+        return ReplaceTable(page, "## Other problems", ["Reason", "Urgency", "What to do"], OtherRows());
     }
 
-    /// <summary>Entries with the same advice share a row.</summary>
-    private static IEnumerable<string> WarningRows()
-    {
-        (string Name, string Steps)[] entries =
-        [
-            .. ProblemAdvice.FoundByPlugin.Concat(ProblemAdvice.ReportedByOperator)
-                .Select(each => ($"`{each.Reason}`", StepsCell(each.Steps, each.Reading))),
-            .. ConditionAdvice.All.Where(each => each.Steps is not null)
-                .Select(each => (NameOf(each), StepsCell(each.Steps!, each.Reading))),
-        ];
-        return entries.GroupBy(each => each.Steps, each => each.Name)
-            .Select(names => Row(string.Join(", ", names), names.Key));
-    }
+    /// <summary>Kinds with the same urgency and advice share a row.</summary>
+    private static IEnumerable<string> OtherRows() => ProblemAdvice.All.Concat(ObservedKinds.All)
+        .Concat(DerivedKinds.All)
+        .OrderBy(kind => ProblemList.RankOf(kind.Urgency))
+        .GroupBy(kind => (kind.Urgency, Steps: StepsOf(kind)), kind => $"`{kind.Reason}`")
+        .Select(names => Row(string.Join(", ", names), names.Key.Urgency, names.Key.Steps));
 
-    private static string NameOf(ConditionAdvice condition) => condition.IsSerious
-        ? $"A reason of `{condition.Type}`"
-        : $"`{condition.Type}={condition.Status}`";
-
-    private static string StepsCell(AdviceText steps, AdviceText? reading)
-    {
-        string cell = steps.Markdown.Replace(AdviceText.ClusterPlaceholder, "demo", StringComparison.Ordinal);
-        return reading is null ? cell : $"{cell} See {reading.Markdown}.";
-    }
+    private static string StepsOf(ProblemKind kind) =>
+        $"{AdviceText.Fill(kind.Steps.Markdown, "demo")} See {kind.Reading.Markdown}.";
 
     private static string Row(params string[] cells) => $"| {string.Join(" | ", cells)} |\n";
 

@@ -23,6 +23,7 @@ public sealed partial class HostTests : IAsyncLifetime
         {"metadata":{"name":"demo","namespace":"n","uid":"u","resourceVersion":"1"},"spec":{"paused":true},
           "status":{"release":"10.2.0",
             "certificatesExpireAt":"2030-01-01T00:00:00Z","snapshots":{"lastSuccess":"2026-01-01T00:00:00Z"},
+            "problems":[{"reason":"A","urgency":"Today"}],
             "conditions":[{"type":"Degraded","status":"True","reason":"A"},
               {"type":"Available","status":"False","reason":"B"},
               {"type":"FaultTolerant","status":"False","reason":"D"},

@@ -31,7 +31,8 @@ public sealed partial class ScrapeTests(MonitoredSandbox site) : IClassFixture<M
         "kv_node_quota_bytes", "kv_node_quota_bytes_max", "kv_node_quota_history_bytes",
         "kv_node_quota_history_bytes_max",
         "kvcluster_degraded", "kvcluster_unavailable", "kvcluster_quorum_at_risk", "etcd_debugging_server_alarms",
-        "kvcluster_archive_gap_timestamp_seconds", "kvcluster_archive_unverified", .. AlertTests.OfOthers,
+        "kvcluster_archive_gap_timestamp_seconds", "kvcluster_archive_unverified", "kvcluster_problem",
+        .. AlertTests.OfOthers,
     ];
 
     [Fact]

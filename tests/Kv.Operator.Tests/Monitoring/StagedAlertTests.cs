@@ -26,6 +26,7 @@ public sealed class StagedAlertTests(MonitoredSandbox site) : IClassFixture<Moni
         ["KvClusterArchiveGap"] = "takes more log than five segments while the destination is down",
         ["KvClusterArchiveUnverified"] = "takes a damaged archive and the hour until the next trial restore",
         ["KvClusterStandbyNotReady"] = "takes a second site; SwitchoverScenarios produces its conditions",
+        ["KvClusterNeedsAttention"] = "FaultStormTests produces its series from a refused user and a rotation",
         ["KvMemberDataUnchecked"] = "takes two days",
         ["KvMemberRepaired"] = "takes a damaged disk",
         ["KvMemberFileDamaged"] = "takes a damaged disk",

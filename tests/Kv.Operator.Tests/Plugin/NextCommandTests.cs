@@ -1,10 +1,12 @@
+extern alias plugin;
+
 using System.Text.Json.Nodes;
 using Kv.Operator.Clusters.Model;
-using Kv.Plugin.Advising;
 using Kv.Plugin.Clusters;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
 using Kv.Testing;
+using plugin::Kv.Operator.Problems;
 
 namespace Kv.Operator.Tests.Plugin;
 
@@ -23,7 +25,8 @@ public sealed class NextCommandTests
 
         Assert.All(reasons, reason =>
         {
-            Assert.NotNull(Advice.For(reason));
+            Assert.NotNull(ReasonAdvice.Find(reason));
+            Assert.Null(DerivedKinds.Find(reason)); // Each write of the status would drop the problem.
             Assert.Matches("^kubectl .* -n shop( |$)", NextCommands.For(reason, "demo", "-n shop") ?? reason);
         });
     }

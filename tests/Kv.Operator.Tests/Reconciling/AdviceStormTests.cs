@@ -9,7 +9,8 @@ using Kv.Testing;
 namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>Mixes limits that are too low with images, Secrets and ConfigMaps that vanish, two at a time. The
-/// administrator reads only status.problems, and does only what it says. That must end every outage.
+/// administrator reads only status.problems, and does only what it says. That must end every outage, and
+/// all views of the cluster must agree with that list after every step.
 /// <para>The cluster has a twin that no change of the spec reaches. While that twin takes writes, the cluster must soon
 /// take them too, without the administrator.</para>
 /// <para>A second storm has a policy that refuses one kind of action, together with one other fault.</para></summary>
@@ -60,6 +61,7 @@ public sealed class AdviceStormTests
         }
 
         Assert.True(world.IsInDesiredState(), Tell(world));
+        HealthViews.MustAgree(world.Cluster!);
     }
 
     [Theory]
@@ -120,6 +122,7 @@ public sealed class AdviceStormTests
         for (int step = 0; step < steps; step++)
         {
             world.Members.Limits.TryWrite();
+            string version = world.Cluster!.ResourceVersion();
             try
             {
                 await world.StepAsync();
@@ -128,6 +131,9 @@ public sealed class AdviceStormTests
             {
                 Assert.Fail($"{exception.Message}\n{Tell(world)}");
             }
+
+            if (world.Cluster!.ResourceVersion() != version)
+                HealthViews.MustAgree(world.Cluster!);
         }
     }
 

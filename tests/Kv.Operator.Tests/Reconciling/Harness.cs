@@ -10,6 +10,7 @@ using Kv.Operator.Clusters.Deletion;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Observing.Readers;
 using Kv.Operator.Clusters.Recording;
+using Kv.Operator.Hosting.Caches;
 using Kv.Operator.Members;
 using Kv.Operator.Resources.MemberPods;
 using Kv.Testing;
@@ -341,6 +342,8 @@ public sealed class Harness : IDisposable
     {
         Times = _times,
         Deletions = Deletions,
+        Related = new RelatedObjects(
+            _ => Api.All<V1KvSnapshot>(), _ => Api.All<V1KvUser>(), new(new Listener(Events), Clock)).StateOf,
     };
 
     private sealed class Listener(List<string> heard) : IClusterEvents, ISnapshotEvents

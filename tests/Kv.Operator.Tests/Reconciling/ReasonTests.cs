@@ -1,10 +1,12 @@
+extern alias plugin;
+
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Recording;
 using Kv.Operator.Tests.Plugin;
-using Kv.Plugin.Advising;
 using Kv.Testing;
+using plugin::Kv.Operator.Problems;
 
 namespace Kv.Operator.Tests.Reconciling;
 
@@ -76,11 +78,11 @@ public sealed partial class ReasonTests
             if (fault is null || fault.Message.Contains('\n', StringComparison.Ordinal))
                 continue;
             Assert.Contains(
-                $"Fault: {fault.Reason}\n  {fault.Message}\n  What to do: ", screen, StringComparison.Ordinal);
+                $"Fault: {fault.Reason}\n  {fault.Message}\n  What to do ", screen, StringComparison.Ordinal);
         }
 
         Assert.All(Documented().Where(each => each is ("Degraded", not "AllMembersServe")), each =>
-            Assert.NotNull(Advice.For(each.Reason)));
+            Assert.NotNull(ReasonAdvice.Find(each.Reason)));
     }
 
     private static async Task<HashSet<(string Type, string Reason)>> GivenAsync() =>

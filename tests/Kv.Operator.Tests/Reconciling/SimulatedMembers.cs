@@ -1,3 +1,4 @@
+using Grpc.Core;
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Model;
@@ -8,7 +9,7 @@ namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>Simulates a cluster's members without a Raft log: the membership, data locations, leader and each member's
 /// view. An unsafe membership change fails the test.</summary>
-public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : IMemberClient
+public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : IMemberClient, IMemberCalls
 {
     private const long RoomyBytes = 20480;
     private const ulong FirstClusterId = 0xc1;
@@ -31,6 +32,9 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
     public Dictionary<string, (ulong Term, ulong Index)> LastEntries { get; } = [];
 
     public Dictionary<string, DateTimeOffset?> RepairedAt { get; } = [];
+
+    /// <summary>The prefixes that have reached their quotas; null if the members know no quotas.</summary>
+    public List<string>? FullPrefixes { get; set; }
 
     public Dictionary<string, string> DamagedFiles { get; } = [];
 
@@ -452,10 +456,24 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
             Version = isEtcd ? EtcdVersion : VersionOf(member),
             Release = isEtcd ? "" : ReleaseOf(member),
             CheckedAt = CheckedAt,
+            Quotas = FullPrefixes is null ? null : "file",
             Seal = isEtcd || ReleaseOf(member) == "10.3.0" ? null : SealIds.Min ?? Seals.None,
             PortUsers = isEtcd || HidesClients ? null : [.. Clients],
         };
         return new MemberReport(answer, serves ? [.. Lines] : null, Alarms.Count > 0) { IsAuthEnabled = NeedsLogin };
+    }
+
+    /// <summary>Answers the only such call that these members invite, which is the one for their prefixes.</summary>
+    public Task<T> CallAsync<T>(
+        MemberEndpoint member,
+        string what,
+        Func<CallInvoker, CallOptions, Task<T>> send,
+        CancellationToken cancellationToken)
+    {
+        var usage = new Kvoperator.PrefixesResponse();
+        foreach (string prefix in FullPrefixes!)
+            usage.Quotas.Add(new Kvoperator.QuotaRow { Usage = new() { Prefix = prefix }, IsExceeded = true });
+        return Task.FromResult((T)(object)usage);
     }
 
     /// <summary>The version in the pod's image tag, unless overridden.</summary>

@@ -10,6 +10,7 @@ using Kv.Operator.Api;
 using Kv.Operator.Backups.Archives;
 using Kv.Operator.Backups.Schedules;
 using Kv.Operator.Backups.Snapshots;
+using Kv.Operator.Backups.Snapshots.Deletion;
 using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Testing;
@@ -57,6 +58,8 @@ internal sealed class SnapshotHarness : IDisposable
     public MemoryApi Api { get; }
 
     public List<string> Events { get; } = [];
+
+    public FailedDeletions FailedDeletions => field ??= new(new Listener(Events), Clock);
 
     public int Deaths { get; private set; }
 
@@ -170,7 +173,7 @@ internal sealed class SnapshotHarness : IDisposable
     /// <summary>Replaces the operator with a new process that watches for deletions.</summary>
     public void StartWatching()
     {
-        Deletions = new WatchedDeletions(Api, new Listener(Events), Clock);
+        Deletions = new WatchedDeletions(Api, FailedDeletions, Clock);
         (_snapshots, _schedules) = Reconcilers();
     }
 
@@ -234,7 +237,7 @@ internal sealed class SnapshotHarness : IDisposable
 
     private (SnapshotReconciler Snapshots, ScheduleReconciler Schedules) Reconcilers()
     {
-        var events = new Listener(Events);
+        FailedDeletions events = FailedDeletions;
         return (new SnapshotReconciler(Api, events, new OperatorDefaults(), Clock) { Deletions = Deletions?.Watch },
             new ScheduleReconciler(Api, events, new OperatorDefaults(), Clock));
     }

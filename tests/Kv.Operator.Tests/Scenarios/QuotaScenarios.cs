@@ -2,7 +2,9 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
 using k8s.Models;
+using Kv.Operator.Api;
 using Kv.Operator.Members;
+using Kv.Operator.Tests.Reconciling;
 
 namespace Kv.Operator.Tests.Scenarios;
 
@@ -29,6 +31,32 @@ public sealed class QuotaScenarios(ScenarioFixture site) : IClassFixture<Scenari
         await cluster.ChangeAsync("""{"prefixQuotas":null}""");
         await site.UntilAsync("the quota to end", () => CanPutAsync(cluster, cluster.Serving()[1], "/a/"));
         Assert.Contains(cluster.Pods, pod => pods.Contains(pod.Uid()));
+    }
+
+    [Fact]
+    public async Task A_failed_backup_and_a_refused_tenant_are_in_the_listing_and_in_the_status()
+    {
+        await using ScenarioCluster cluster = await ScenarioCluster.CreateAsync(site, "hidden", spec =>
+        {
+            (spec.Replicas, spec.PrefixQuotas) = (1, [new() { Prefix = "/tenant/", Size = "1k" }]);
+            spec.Snapshots = new() { Schedule = "30 3 * * *", Immediate = true };
+            spec.Snapshots.Destination.S3 =
+                new() { Bucket = "backups", Endpoint = "http://127.0.0.1:9", CredentialsSecret = "gone" };
+        });
+        await cluster.UntilReadyAsync();
+        await site.UntilAsync("the refusal", async () => !await CanPutAsync(cluster, cluster.Serving()[0], "/tenant/"));
+
+        V1KvCluster troubled = await cluster.UntilAsync(
+            "list both", current => HealthViews.ReasonsOf(current) is ["PrefixFull", "SecretMissing"]);
+
+        HealthViews.MustAgree(troubled);
+        Assert.True(ScenarioCluster.IsReady(troubled));
+        Assert.Matches(
+            "hidden +Now +1 +1 +Running +None .* The prefix \"/tenant/\" has reached its quota",
+            await site.Kubectl.RunAsync("get", "kvc", "hidden", "-n", troubled.Namespace(), "-o", "wide"));
+
+        await cluster.ChangeAsync("""{"prefixQuotas":null,"snapshots":null}""");
+        await cluster.UntilAsync("be healthy", current => current.Status.Attention == "None");
     }
 
     private static async Task<bool> CanPutAsync(ScenarioCluster cluster, MemberEndpoint member, string prefix)

@@ -136,6 +136,20 @@
     description: >-
       It is behind its source, the source is silent, or a promotion would lack something. Check its {{ $labels.type }}
       condition.
+# These are the reasons in status.problems that no other alert covers.
+- alert: KvClusterNeedsAttention
+  expr: >-
+    max by (namespace, kvcluster, reason) (
+    kvcluster_problem{reason=~"Auth.*|User.*|RotationWaiting|QuotasNotEnforced|SourceNotNotified|Deletion.*"} or
+    kvcluster_problem{reason=~"(Secret|Claim|Copy|BackupKey)Missing|.*Unusable|BackupUnconfirmed"} or
+    kvcluster_problem{reason=~"ImportFailed|RetentionStalled|PromotionAtRisk"}) == 1
+  for: 30m
+  labels: { severity: warning }
+  annotations:
+    summary: "Cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} needs attention: {{ $labels.reason }}."
+    description: >-
+      The members serve, but a backup, a user or a certificate needs a person. The entry with this reason in the
+      cluster's status.problems says what to do.
 - alert: KvClusterPausedTooLong
   expr: max by (namespace, kvcluster) (kvcluster_condition{type="Paused"}) == 1
   for: 24h

@@ -106,7 +106,7 @@ public sealed class AuthReconciler(
             // more slowly, and so is a standby, which has no members until it takes over from the cluster that it
             // follows. A new cluster that waits for a person may wait as long.
             bool isPending = exception is UserProblemException { Reason: UserStatus.Pending };
-            bool isHeldBack = cluster.Status is { ClusterId: null, Problems.Count: > 0 };
+            bool isHeldBack = cluster.Status.ClusterId is null && cluster.IsDegraded();
             if (!isPending || layout.IsStandby || isHeldBack)
                 pause = Heartbeat / 2;
             await ReportWaitAsync(users, exception.Message, cancellationToken);

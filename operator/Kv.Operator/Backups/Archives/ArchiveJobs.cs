@@ -59,10 +59,10 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
         }
 
         if (keys.IsMismatch)
-            return Report(layout, "False", "IdentityMismatch", keys.Secret.Mismatch);
+            return Report(layout, "False", Reasons.IdentityMismatch, keys.Secret.Mismatch);
         if (keys.Target.Recipients.Count > 0 && keys.Secret.Held is null)
         {
-            return Report(layout, "Unknown", "IdentityMissing", "The archive is encrypted. Create the Secret " +
+            return Report(layout, "Unknown", Reasons.IdentityMissing, "The archive is encrypted. Create the Secret " +
                 $"{keys.Secret.Secret} with the private key in its key {RestoreSource.IdentityKey}.");
         }
 

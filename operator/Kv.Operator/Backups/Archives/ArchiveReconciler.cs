@@ -283,7 +283,7 @@ public sealed class ArchiveReconciler(
         if (keys.IsMismatch)
         {
             return Assessment.True(
-                Reasons.Archiving, $"The log is archived, but a restore would fail. {keys.Secret.Mismatch}");
+                Reasons.IdentityMismatch, $"The log is archived, but a restore would fail. {keys.Secret.Mismatch}");
         }
 
         message += keys.Secret.Describe(status.OldKeys);

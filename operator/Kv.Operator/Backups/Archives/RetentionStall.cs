@@ -10,7 +10,7 @@ namespace Kv.Operator.Backups.Archives;
 public sealed record RetentionStall(string? Cause, string? File, DateTime? LockedUntil = null)
 {
     /// <summary>The reason of the ArchiveReady condition and of the warning event while retention is stalled.</summary>
-    public const string Reason = "RetentionStalled";
+    public const string Reason = Api.Reasons.RetentionStalled;
 
     /// <summary>Returns the message that tells the user why old files of the log backup are not being deleted, and what
     /// to do about it.</summary>

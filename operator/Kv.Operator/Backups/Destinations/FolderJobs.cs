@@ -98,7 +98,7 @@ internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
 /// are null, the Job has not ended yet.</summary>
 internal sealed record FolderOutcome
 {
-    public const string ImageTooOld = "ImageTooOld";
+    public const string ImageTooOld = Reasons.ImageTooOld;
 
     /// <summary>The Job that was read; null if it was only just started, could not be started, or was deleted to be
     /// started again.</summary>

@@ -121,7 +121,8 @@ internal static class RestoreAdmission
         {
             bool isUnconfirmed = first is { Status.Plan: not null, Spec.Confirm: null };
             return $"the KvRestore {first.Name()} to end or be deleted" + (isUnconfirmed
-                ? $". Its plan is not confirmed. If it is not wanted, run kubectl delete kvr {first.Name()}"
+                ? $". Its plan is not confirmed. If it is not wanted, run kubectl delete kvr {first.Name()} " +
+                    $"-n {first.Namespace()}"
                 : "");
         }
 

@@ -31,7 +31,7 @@ internal sealed class BackupCondition(V1KvCluster cluster, DestinationState targ
         if (ClusterLayout.IsStandbyCluster(cluster))
             return Assessment.Unknown(Reasons.Suspended, "The schedule is suspended until the standby is promoted.");
         if (keys.Lack(target.Recipients))
-            return Assessment.False("IdentityMismatch", keys.Mismatch);
+            return Assessment.False(Reasons.IdentityMismatch, keys.Mismatch);
 
         // The cause quotes the problem of the newest snapshot, if it has one. RestoredAt is when the cluster was last
         // restored, and snapshots from before that time hold data that was replaced.
@@ -43,7 +43,7 @@ internal sealed class BackupCondition(V1KvCluster cluster, DestinationState targ
             bool isUnverified =
                 snapshots.Any(each => each.Status?.Restored == true && SnapshotReport.TimeOf(each) == gone);
             string fate = isUnverified ? "was restored without verifying its file" : "no longer exists";
-            return Assessment.False("NoneLeft", $"The last successful snapshot, from {gone:u}, {fate}.{cause}");
+            return Assessment.False(Reasons.NoneLeft, $"The last successful snapshot, from {gone:u}, {fate}.{cause}");
         }
 
         string? since = schedule.RestoredAt is { } restored ? $" since the restore at {restored:u}" : null;

@@ -67,7 +67,7 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
             FolderStep failed = Report("False", failure.Reason, $"could not be listed: {failure.Message}");
             return failed with { Recheck = outcome.Recheck };
         }
-        FolderStep running = Report("False", "Importing", "is being listed.") with { Recheck = outcome.Recheck };
+        FolderStep running = Report("False", Reasons.Importing, "is being listed.") with { Recheck = outcome.Recheck };
         if (JobResult.Parse<Page>(outcome.Output) is not { Entries: { } entries } page)
             return running;
 

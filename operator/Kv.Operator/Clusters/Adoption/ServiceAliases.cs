@@ -32,7 +32,8 @@ internal sealed class ServiceAliases(IKubernetesClient client)
         if (service.GetAnnotation(Names.HandOverTo) != layout.Name)
         {
             return $"The Service {name} in spec.clientService.aliases already exists. To hand it over, run: " +
-                $"kubectl annotate service {name} {Names.HandOverTo}={layout.Name} --field-manager=kv-admin";
+                $"kubectl annotate service {name} {Names.HandOverTo}={layout.Name} --field-manager=kv-admin " +
+                $"-n {layout.Namespace}";
         }
 
         if (service.Spec.ClusterIP == "None" && layout.IsAdopting)

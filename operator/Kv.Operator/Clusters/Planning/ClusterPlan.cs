@@ -30,6 +30,10 @@ namespace Kv.Operator.Clusters.Planning;
 /// rule does, and why the rule has its position.</summary>
 public static class ClusterPlan
 {
+    /// <summary>The first words on a cluster that needs no action. The plan knows only the members, so the status calls
+    /// the cluster healthy in their place only if its whole list of problems is empty.</summary>
+    public const string Runs = "The cluster runs";
+
     /// <summary>The fallback for a pass in which no rule of <see cref="Order"/> returns an action. It reports that the
     /// cluster is healthy.</summary>
     private static readonly PlanRule Idle =
@@ -385,8 +389,8 @@ public static class ClusterPlan
             ? $"Its members get their new settings in the rollout window at {context.Desired.NextWindow:u}."
             : VolumeRules.DescribeOversized(context);
         string summary = remark is not null
-            ? $"The cluster is healthy. {remark}"
-            : "The cluster is healthy and matches its spec.";
+            ? $"{Runs}. {remark}"
+            : $"{Runs} and matches its spec.";
         return context.Quorum.Voters == 2
             ? $"{summary} Two members tolerate no failure and can block node drains. Set spec.replicas to 3."
             : summary;

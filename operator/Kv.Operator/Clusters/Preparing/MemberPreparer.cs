@@ -28,7 +28,8 @@ internal sealed class MemberPreparer(
         ClusterLayout layout = preparation.Layout;
         if (members is IMemberCalls calls)
         {
-            await state.PrefixQuotas.KeepAsync(layout.Cluster, observation, calls, events, token);
+            observation = observation.With(
+                await state.PrefixQuotas.KeepAsync(layout.Cluster, observation, calls, events, token));
             await LeaderPreferenceSender.SendAsync(layout.Cluster, observation, calls, token);
         }
 

@@ -7,18 +7,10 @@ using Kv.Operator.Sites.Planning;
 
 namespace Kv.Operator.Clusters.Recording;
 
-/// <summary>Lists every problem of a cluster that a pass has seen. The plan stops at the first rule that has an action,
+/// <summary>Lists every problem that makes a cluster degraded. The plan stops at the first rule that has an action,
 /// so the planned step alone would hide the other problems.</summary>
 internal static class ClusterProblems
 {
-    /// <summary>The reasons of the problems that lose data or stop writes. The status lists these problems first, in
-    /// this order.</summary>
-    private static readonly string[] Worst =
-    [
-        nameof(BlockReason.DataLost), nameof(BlockReason.Corrupt), nameof(BlockReason.QuorumLost),
-        nameof(BlockReason.Replaced), nameof(BlockReason.StoreFull), nameof(BlockReason.Sealed),
-    ];
-
     /// <summary>Returns all problems of the cluster. A problem that blocks the planned action comes first, because the
     /// first problem becomes the reason of the condition Degraded, and users' scripts wait for that reason.</summary>
     public static Assessment[] Of(PlanContext context, Step step)
@@ -31,22 +23,6 @@ internal static class ClusterProblems
             .Concat(step.AdoptionDelay is { } delay ? [Assessment.Problem(Reasons.AdoptionDelayed, delay)] : []);
         return [.. all.Distinct()];
     }
-
-    /// <summary>Returns the list for status.problems, with the worst problem first; null if there are no problems.
-    /// </summary>
-    public static KvProblem[]? Rank(Assessment[] problems)
-    {
-        if (problems.Length == 0)
-            return null;
-        return
-        [
-            .. problems.OrderBy(RankOf).Take(KvProblem.CountMax)
-                .Select(each => new KvProblem { Reason = each.Reason, Message = each.Message }),
-        ];
-    }
-
-    private static int RankOf(Assessment problem) =>
-        Worst.Contains(problem.Reason) ? Array.IndexOf(Worst, problem.Reason) : Worst.Length;
 
     /// <summary>Converts the blocked actions among the given ones to problems. An invalid spec is left out, because it
     /// harms no member and has its own condition, SpecValid.</summary>

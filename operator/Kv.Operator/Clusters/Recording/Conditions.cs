@@ -26,18 +26,24 @@ public static class Conditions
     ];
 
     /// <summary>Computes the conditions that the cluster's controller owns, such as Ready and Available, and puts them
-    /// and the list of problems into a new status. The conditions of other controllers stay as they are.</summary>
+    /// into a new status. The conditions of other controllers stay as they are.</summary>
     /// <param name="step">The action that this reconcile pass has chosen, with its reason.</param>
     /// <param name="exposure">The value of the condition Open, which says whether callers can reach the data without
     /// credentials.</param>
+    /// <param name="problems">The problems that make the cluster degraded.</param>
     public static void Write(
-        ClusterLayout layout, PlanContext context, Step step, Assessment exposure, KvClusterStatus status)
+        ClusterLayout layout,
+        PlanContext context,
+        Step step,
+        Assessment exposure,
+        Assessment[] problems,
+        KvClusterStatus status)
     {
         var writer = new Writer(layout.Cluster.Generation() ?? 0, context.Now, status.Conditions ?? []);
         SetSpecConditions(writer, context.Desired);
         SetAvailable(writer, context, step);
         SetReadyAndProgressing(writer, context.Desired, step);
-        SetDegraded(writer, ClusterProblems.Of(context, step), status);
+        SetDegraded(writer, problems);
         writer.Set(ConditionTypes.MembersUpdated, RolloutProgress.Of(context));
         writer.Set(ConditionTypes.StorageReady, StorageProblems.Assess(context, status.Members ?? []));
         SetAdopted(writer, context);
@@ -142,11 +148,9 @@ public static class Conditions
             writer.Set(DeletionProtection.ConditionType, Assessment.False("PolicyMissing", Missing));
     }
 
-    /// <summary>Lists the cluster's problems in status.problems, and sets the condition Degraded from the first of the
-    /// given problems.</summary>
-    private static void SetDegraded(Writer writer, Assessment[] problems, KvClusterStatus status)
+    /// <summary>Sets the condition Degraded from the first of the given problems.</summary>
+    private static void SetDegraded(Writer writer, Assessment[] problems)
     {
-        status.Problems = ClusterProblems.Rank(problems);
         if (problems is [var first, ..])
             writer.Set(ConditionTypes.Degraded, true, first.Reason, first.Message);
         else

@@ -38,8 +38,17 @@ public static class StatusReport
         status.Phase = PhaseOf(context, step);
         status.Message = step.Describe();
         status.Operation = OperationOf(step, status.Operation, context.Now);
-        Conditions.Write(layout, context, step, Exposure.Of(layout, observation), status);
+        Assessment[] degrading = ClusterProblems.Of(context, step);
+        Conditions.Write(layout, context, step, Exposure.Of(layout, observation), degrading, status);
         AccessConditions.Write(layout, observation, step, status);
+
+        // StatusWriter completes these two fields from the rest of the status.
+        status.RestorableUntil = observation.NewestSnapshot;
+        status.Problems =
+        [
+            .. degrading.Concat(observation.OtherProblems)
+                .Select(each => new KvProblem { Reason = each.Reason, Message = each.Message }),
+        ];
 
         // A cluster that now begins to follow another site drops what the status says about its time as the serving
         // site.
@@ -95,6 +104,9 @@ public static class StatusReport
         }
 
         status.Tls = TlsReport.Make(layout, context, observation);
+        bool isPlain = status.Tls is { Client.Mode: TlsModes.Plain, Peer.Mode: TlsModes.Plain };
+        if (isPlain && observation.CertificatesEndAt is null)
+            status.CertificatesExpireAt = null;
     }
 
     /// <summary>Builds status.security. If etcd members have joined over a plain peer port, the operator must not close

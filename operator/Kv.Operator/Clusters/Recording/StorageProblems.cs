@@ -86,7 +86,7 @@ internal static class StorageProblems
     private static Assessment? OfVolumes(PlanContext context)
     {
         if (context.Ready.FirstOrDefault(member => !member.HasData) is { } lost)
-            return Assessment.Problem("VolumeLost", $"The volume of {lost.Name} is lost or being deleted.");
+            return Assessment.Problem(Reasons.VolumeLost, $"The volume of {lost.Name} is lost or being deleted.");
 
         ObservedVolume[] volumes = [.. context.Ready.Select(member => member.Volume).OfType<ObservedVolume>()];
         bool isSmall = volumes.Any(volume => volume.RequestedBytes < context.Desired.VolumeBytes);
@@ -95,7 +95,7 @@ internal static class StorageProblems
 
         ObservedVolume? growing = volumes.FirstOrDefault(volume => VolumeRules.IsGrowing(context, volume));
         if (isSmall || growing is not null)
-            return Assessment.Problem("Growing", growing?.ProblemText ?? "");
+            return Assessment.Problem(Reasons.Growing, growing?.ProblemText ?? "");
         return context.Desired.Problem is null && VolumeRules.DescribeOversized(context) is { } oversized
             ? Assessment.Problem(Reasons.CannotShrink, oversized)
             : null;

@@ -34,11 +34,11 @@ public static class FaultTolerance
             return Assessment.False(TooFewMembers, DescribeTooFew(context));
 
         if (FindCrowd(voters, place => place.Node) is { } node)
-            return Crowded(context, "SharedNode", $"the node {node.Key}", node);
+            return Crowded(context, Reasons.SharedNode, $"the node {node.Key}", node);
         if (FindCrowd(voters, place => place.Zone) is { } zone)
         {
             bool isOnlyZone = voters.All(member => member.Place is not { } place || place.Zone == zone.Key);
-            return Crowded(context, isOnlyZone ? "SingleZone" : "SharedZone", $"the zone {zone.Key}", zone);
+            return Crowded(context, isOnlyZone ? "SingleZone" : Reasons.SharedZone, $"the zone {zone.Key}", zone);
         }
 
         if (voters.All(member => member.Place is not null))

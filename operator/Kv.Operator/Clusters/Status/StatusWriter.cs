@@ -11,7 +11,8 @@ namespace Kv.Operator.Clusters.Status;
 /// has read, so a concurrent write fails with a conflict.</summary>
 internal static class StatusWriter
 {
-    /// <summary>Applies a change to a copy of the KvCluster, and saves the part of the status that differs.</summary>
+    /// <summary>Applies a change to a copy of the KvCluster, derives the list of problems again, and saves the part of
+    /// the status that differs.</summary>
     /// <returns>The KvCluster as it was written, or the given object itself if the status has not changed.</returns>
     public static async Task<V1KvCluster> SaveAsync(
         IKubernetesClient client, V1KvCluster cluster, Action<V1KvCluster> change, CancellationToken cancellationToken)
@@ -19,6 +20,7 @@ internal static class StatusWriter
         V1KvCluster changed = KubernetesJson.Clone(cluster);
         changed.Status ??= new KvClusterStatus();
         change(changed);
+        HealthSummary.Write(changed);
         bool isSame = KubernetesJson.Serialize(changed.Status) ==
             KubernetesJson.Serialize(cluster.Status ?? new KvClusterStatus());
         return isSame ? cluster : await client.PatchStatusAsync(cluster, changed, cancellationToken);

@@ -90,8 +90,8 @@ public sealed class CachedObjects : IClusterObjects
 
         // These phases have no work to do: a standby only replays another cluster's backups, a hibernated cluster has
         // no pods, and a paused one is left alone. IsSettled is the same test for a running cluster.
-        bool isIdleOnPurpose = cluster.Status is { Phase: "Standby" or "Hibernated" or "Paused", Problems: null } &&
-            cluster.Status.ObservedGeneration == cluster.Generation();
+        bool isIdleOnPurpose = cluster.Status is { Phase: "Standby" or "Hibernated" or "Paused" } &&
+            !cluster.IsDegraded() && cluster.Status.ObservedGeneration == cluster.Generation();
         bool isAtRest = cluster.IsSettled() || isIdleOnPurpose;
         return !isAtRest || readyPods < cluster.Status.ReadyReplicas;
     }

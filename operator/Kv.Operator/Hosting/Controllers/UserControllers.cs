@@ -136,7 +136,7 @@ internal sealed class UserControllers
 
     private static ObjectKey ClusterOf(V1KvUser user) => new(user.Namespace(), user.Spec.Cluster);
 
-    private V1KvUser[] UsersOf(V1KvCluster cluster) =>
+    public V1KvUser[] UsersOf(V1KvCluster cluster) =>
     [
         .. _users.ByIndex(ByCluster, $"{cluster.Namespace()}/{cluster.Name()}")
             .Where(user => user.DeletionTimestamp() is null),

@@ -52,7 +52,7 @@ internal static class PodExtras
         }
         catch (JsonException exception)
         {
-            return $"{partBeingParsed} is not valid: {exception.Message}";
+            return $"{partBeingParsed} is not valid: {JsonFaults.Describe(exception)}";
         }
     }
 

@@ -51,6 +51,16 @@ public sealed record Observation(
     /// <summary>Whether the members require authentication; null if no member could say.</summary>
     public bool? IsAuthEnabled { get; init; }
 
+    /// <summary>The problems that neither affect the plan nor make the cluster degraded, such as a full prefix.
+    /// </summary>
+    public IReadOnlyList<Assessment> OtherProblems { get; init; } = [];
+
+    /// <summary>When the cluster's newest verified KvSnapshot was completed; null if there is none.</summary>
+    public DateTime? NewestSnapshot { get; init; }
+
+    public Observation With(IEnumerable<Assessment> problems) =>
+        this with { OtherProblems = [.. OtherProblems, .. problems] };
+
     public MemberEndpoint? EndpointOf(string member) => Endpoints.FirstOrDefault(each => each.Member == member);
 
     /// <summary>Returns the endpoint to which the operator sends changes: that of a member that reaches a quorum,

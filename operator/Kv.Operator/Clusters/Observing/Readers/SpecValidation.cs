@@ -2,6 +2,7 @@ using System.Text.Json;
 using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Resources;
 using Kv.Operator.Resources.MemberPods;
 
 namespace Kv.Operator.Clusters.Observing.Readers;
@@ -72,7 +73,7 @@ internal static class SpecValidation
         }
         catch (JsonException exception)
         {
-            return $"spec.scheduling.affinity is not a valid affinity: {exception.Message}";
+            return $"spec.scheduling.affinity is not a valid affinity: {JsonFaults.Describe(exception)}";
         }
     }
 

@@ -5,6 +5,7 @@ using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Observing.Readers;
 using Kv.Operator.Clusters.Observing.Trends;
 using Kv.Operator.Members;
+using Kv.Operator.Problems;
 
 namespace Kv.Operator.Clusters.Preparing.ForMembers;
 
@@ -13,6 +14,10 @@ namespace Kv.Operator.Clusters.Preparing.ForMembers;
 /// reads its new certificate only for a new connection.</summary>
 public sealed class OldCertificateWatch
 {
+    /// <summary>How long clients get to take up their new certificates by themselves, before a person is asked to.
+    /// </summary>
+    private static readonly TimeSpan ReloadMax = TimeSpan.FromMinutes(15);
+
     /// <summary>The longest time between two reconnections of a client that keeps its old certificate.</summary>
     private static readonly TimeSpan BetweenDrainsMax = TimeSpan.FromHours(1);
 
@@ -32,6 +37,8 @@ public sealed class OldCertificateWatch
         CancellationToken token)
     {
         EndedWait = null;
+        if (awaited is RotationWait.ForRestarts)
+            return observation.With([AsProblem(awaited)]);
         if (awaited is not RotationWait.ForOldCertificates wait)
             return observation;
 
@@ -63,12 +70,15 @@ public sealed class OldCertificateWatch
         }
 
         EndedWait = users.Count == 0 && obstacle.Length == 0 ? wait.Override : null;
-        return observation with
-        {
-            AuthorityRotation = (wait with { Obstacle = obstacle }).Describe(),
-            OldCertificateUsers = users,
-        };
+
+        wait = wait with { Obstacle = obstacle };
+        if (EndedWait is null && observed.Now - wait.Since > wait.Period + ReloadMax)
+            observation = observation.With([AsProblem(wait)]);
+        return observation with { AuthorityRotation = wait.Describe(), OldCertificateUsers = users };
     }
+
+    private static Assessment AsProblem(RotationWait wait) =>
+        Assessment.Problem(ObservedKinds.RotationWaiting.Reason, $"{wait.Describe()}.");
 
     /// <summary>Returns the age from which the members close a connection with an old certificate, or zero while the
     /// kubelets may still be updating the clients' files. The age is half of the time that the step has taken, so a

@@ -6,22 +6,27 @@ using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Observing.Readers;
 using Kv.Operator.Clusters.Recording;
 using Kv.Operator.Members;
+using Kv.Operator.Problems;
 using Kvoperator;
 
 namespace Kv.Operator.Clusters.Preparing.ForMembers;
 
-/// <summary>Sends spec.prefixQuotas to a cluster's members, and reads the largest key prefixes for the status page.
+/// <summary>Sends spec.prefixQuotas to a cluster's members, and reads which prefixes are large or full.
 /// <para>Each member reports a fingerprint of its quotas with its status. If that fingerprint differs from the spec's,
 /// the member is sent the quotas, and stores them in its data directory. So no pod has to change, and a learner has its
-/// quotas before the same pass can promote it. A failure is reported as an event, and does not stop the plan.</para>
+/// quotas before the same pass can promote it. A failure is reported as a problem, and does not stop the plan.</para>
 /// </summary>
 public sealed class PrefixQuotaKeeper
 {
-    public const string NotEnforced = "QuotasNotEnforced";
+    public const string NotEnforced = nameof(ObservedKinds.QuotasNotEnforced);
 
     private const int RowsMax = 10;
 
     private static readonly TimeSpan ReadInterval = TimeSpan.FromMinutes(1);
+
+    /// <summary>A cluster with quotas is read more often, because a full prefix is an outage for its tenant.</summary>
+    private static readonly TimeSpan ReadIntervalWithQuotas = TimeSpan.FromSeconds(20);
+
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
 
     /// <summary>The interval at which the event about a member that still lacks its prefix quotas is published again,
@@ -31,6 +36,7 @@ public sealed class PrefixQuotaKeeper
     private readonly Dictionary<string, (DateTimeOffset At, string Fingerprint, string Why)> _failed = [];
     private (DateTimeOffset At, string Why) _reported = (default, "");
     private DateTimeOffset _readAt;
+    private Assessment[]? _exceeded;
     private volatile IReadOnlyList<PrefixRow> _largest = [];
 
     /// <summary>The key prefixes that use the most space in the store. Any thread may read this property.</summary>
@@ -45,7 +51,8 @@ public sealed class PrefixQuotaKeeper
     /// <summary>Sends spec.prefixQuotas, the storage limits for key prefixes, to each member that reports other limits,
     /// and publishes a warning event if a member does not take them. From time to time this method also reads which
     /// prefixes use the most space, for the operator's status page.</summary>
-    public async Task KeepAsync(
+    /// <returns>The problems with the quotas, for the cluster's status.</returns>
+    public async Task<Assessment[]> KeepAsync(
         V1KvCluster cluster,
         Observation observation,
         IMemberCalls calls,
@@ -65,15 +72,28 @@ public sealed class PrefixQuotaKeeper
             _reported = (now, why);
         }
 
-        if (now - _readAt >= ReadInterval && observation.PreferredEndpoint(isOwn: true) is { } voter)
-        {
-            _readAt = now;
+        await ReadIfDueAsync(text is "" ? ReadInterval : ReadIntervalWithQuotas, observation, calls, token);
 
-            // A member that reports nothing about quotas runs etcd or an earlier release, and cannot list its prefixes.
-            bool countsPrefixes =
-                observation.Observed.Answers.Any(each => each.Member == voter.Member && each.Quotas is not null);
-            _largest = countsPrefixes ? await ReadAsync(voter, calls, token) : [];
-        }
+        // The status keeps what an earlier operator process has read, until a member answers this one.
+        Assessment[] exceeded = _exceeded ?? ExceededQuotas.StoredIn(cluster.Status);
+        return why.Length == 0 ? exceeded : [.. exceeded, Assessment.Problem(NotEnforced, why).Shorten()];
+    }
+
+    private async Task ReadIfDueAsync(
+        TimeSpan interval, Observation observation, IMemberCalls calls, CancellationToken token)
+    {
+        DateTimeOffset now = observation.Observed.Now;
+        if (now - _readAt < interval || observation.PreferredEndpoint(isOwn: true) is not { } voter)
+            return;
+        _readAt = now;
+
+        // A member that reports nothing about quotas runs etcd or an earlier release, and cannot list its prefixes.
+        bool countsPrefixes =
+            observation.Observed.Answers.Any(each => each.Member == voter.Member && each.Quotas is not null);
+        PrefixesResponse? usage = countsPrefixes ? await ReadAsync(voter, calls, token) : new PrefixesResponse();
+        _largest = [.. usage?.Prefixes.OrderByDescending(each => each.Bytes + each.HistoryBytes).Take(RowsMax) ?? []];
+        if (usage is not null)
+            _exceeded = ExceededQuotas.Of(usage.Quotas);
     }
 
     /// <summary>Formats one item of spec.prefixQuotas as the JSON object that the members expect.</summary>
@@ -85,24 +105,22 @@ public sealed class PrefixQuotaKeeper
         return json.ToJsonString();
     }
 
-    /// <summary>Asks a member which key prefixes use the most space, including their history, for the operator's status
-    /// page. The result is empty if the call fails.</summary>
-    private static async Task<IReadOnlyList<PrefixRow>> ReadAsync(
+    /// <summary>Asks a member how much space its key prefixes use. The result is null if the call fails.</summary>
+    private static async Task<PrefixesResponse?> ReadAsync(
         MemberEndpoint voter, IMemberCalls calls, CancellationToken token)
     {
         try
         {
-            PrefixesResponse usage = await calls.CallAsync(
+            return await calls.CallAsync(
                 voter,
                 "list its prefixes",
                 async (invoker, options) =>
                     await new StoreUsage.StoreUsageClient(invoker).PrefixesAsync(new(), options),
                 token);
-            return [.. usage.Prefixes.OrderByDescending(each => each.Bytes + each.HistoryBytes).Take(RowsMax)];
         }
         catch (MemberCallException)
         {
-            return []; // No event is needed, because the status already reports a member that does not answer.
+            return null; // No event is needed, because the status already reports a member that does not answer.
         }
     }
 

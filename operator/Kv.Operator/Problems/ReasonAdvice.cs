@@ -1,9 +1,9 @@
 using Kv.Operator.Api;
-using static Kv.Plugin.Advising.AdviceText;
+using static Kv.Operator.Problems.AdviceText;
 
-namespace Kv.Plugin.Advising;
+namespace Kv.Operator.Problems;
 
-/// <summary>What one reason of the condition Degraded means, and what a user should do about it. The plugin prints the
+/// <summary>What one reason of the condition Degraded means, and what a user should do about it. The status has the
 /// steps, and the tables under "Reasons" in docs/troubleshooting.md are generated from these entries.</summary>
 internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceText Steps)
 {
@@ -90,7 +90,7 @@ internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceTex
             $"kv-node keeps exiting, for example on " +
             $"{Link("new settings", "operate/changes.md#a-rollout-has-failed")} or " +
             $"{Link("damaged data", "operate/damage.md")}.",
-            $"Read the error in the message, or use {Code("kubectl logs --previous")}."),
+            $"Read the error in the message, or the log of the container that has exited."),
         new(
             Reasons.PodOutOfMemory,
             $"kv-node exceeded its memory limit.",
@@ -109,9 +109,9 @@ internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceTex
             $"Bring back their nodes and volumes. If you cannot, " +
             $"{Link("recover the cluster", "backup/quorum-loss.md")}.")
         {
-            PluginSteps =
+            PlainSteps =
                 $"Bring back the members' nodes and volumes. If you cannot, run kubectl kv recover NAME. If their " +
-                $"files are damaged, use kubectl kv restore, or without a backup kubectl kv accept.",
+                $"files are damaged, use kubectl kv restore NAME, or without a backup kubectl kv accept NAME.",
         },
         new(
             Reasons.Corrupt,
@@ -133,7 +133,7 @@ internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceTex
             $"{Link($"Delete keys, or raise {Code("spec.storage.quota")}", "operate/full-store.md")} and, if " +
             $"needed, {Code("spec.storage.size")}. For memory, raise the limit, or delete keys and compact.")
         {
-            PluginSteps = $"Raise the limit that the message names. Or run kubectl kv top NAME, and delete keys.",
+            PlainSteps = $"Raise the limit that the message names. Or run kubectl kv top NAME, and delete keys.",
         },
         new(
             Reasons.CannotGrow,
@@ -149,7 +149,7 @@ internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceTex
             $"No volume with the cluster's data is left.",
             $"{Link("Restore a backup", "backup/README.md")}.")
         {
-            PluginSteps = $"Run kubectl kv backups NAME, then kubectl kv restore NAME.",
+            PlainSteps = $"Run kubectl kv backups NAME, then kubectl kv restore NAME.",
         },
         new(
             Reasons.RestoreFailed,
@@ -173,7 +173,10 @@ internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceTex
             Reasons.RolloutStalled,
             $"New settings have failed, or the data does not fit them. The members " +
             $"{Link("keep those with which they last served", "reference/rollouts.md#if-the-new-settings-fail")}.",
-            $"{Link("Correct or revert the change", "operate/changes.md#a-rollout-has-failed")}."),
+            $"{Link("Correct or revert the change", "operate/changes.md#a-rollout-has-failed")}.")
+        {
+            PlainSteps = $"Correct or revert the change. If its cause is gone, run kubectl kv restart NAME.",
+        },
         new(
             Reasons.UnsupportedVersion,
             $"The requested version is not a {Link("supported step", "operate/upgrade.md#supported-versions")}.",
@@ -259,7 +262,20 @@ internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceTex
         ("Moving from etcd", MovingFromEtcd),
     ];
 
-    /// <summary>The text that the plugin prints instead of <see cref="Steps"/>. It names commands where the manual
-    /// has links, because a terminal shows no links. Null means that the plugin prints the manual's steps.</summary>
-    public AdviceText? PluginSteps { get; private init; }
+    /// <summary>The text that the status has instead of <see cref="Steps"/>. It names commands where the manual has
+    /// links, because a terminal shows no links. Null means that the status has the manual's steps.</summary>
+    public AdviceText? PlainSteps { get; private init; }
+
+    public string Urgency => Reason switch
+    {
+        Reasons.QuorumLost or Reasons.DataLost or Reasons.Corrupt or Reasons.StoreFull or Reasons.UnexpectedMembers or
+            Reasons.Sealed or Reasons.Replaced or Reasons.ResumeUncertain or Reasons.EarlierLife or
+            Reasons.BackupsUnreadable or Reasons.RestoreFailed or Reasons.RecoveryFailed => Urgencies.Now,
+        Reasons.CannotGrow or Reasons.CannotShrink or Reasons.UnsupportedVersion or Reasons.HibernationBlocked or
+            Reasons.AdoptionDelayed => Urgencies.Soon,
+        _ => Urgencies.Today,
+    };
+
+    public static ReasonAdvice? Find(string reason) =>
+        Sections.SelectMany(section => section.Entries).FirstOrDefault(each => each.Reason == reason);
 }

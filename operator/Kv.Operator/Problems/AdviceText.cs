@@ -1,16 +1,16 @@
 using System.Runtime.CompilerServices;
 using System.Text;
 
-namespace Kv.Plugin.Advising;
+namespace Kv.Operator.Problems;
 
-/// <summary>A piece of advice that is written once, and has two forms: plain text for the terminal, and Markdown for
+/// <summary>A piece of advice that is written once, and has two forms: plain text for the status, and Markdown for
 /// the manual. Write it as an interpolated string, such as <c>$"Raise {Code("spec.replicas")}."</c>.</summary>
 /// <remarks>The compiler turns such a string into calls of the constructor and the two Append methods.</remarks>
 [InterpolatedStringHandler]
 internal sealed class AdviceText(int literalLength, int formattedCount)
 {
     /// <summary>In a command within the advice, this word stands for the cluster's name and namespace.</summary>
-    public const string ClusterPlaceholder = "NAME";
+    private const string ClusterPlaceholder = "NAME";
 
     private readonly StringBuilder _plain = new(literalLength + formattedCount);
     private readonly StringBuilder _markdown = new(literalLength + formattedCount);
@@ -19,11 +19,15 @@ internal sealed class AdviceText(int literalLength, int formattedCount)
 
     public string Markdown => _markdown.ToString();
 
+    /// <summary>Puts the arguments that name a cluster, such as <c>demo -n shop</c>, into the advice.</summary>
+    public static string Fill(string advice, string arguments) =>
+        advice.Replace(ClusterPlaceholder, arguments, StringComparison.Ordinal);
+
     public static AdviceText Code(string text) => Of(text, $"`{text}`");
 
     public static AdviceText Bold(string text) => Of(text, $"**{text}**");
 
-    /// <summary>Makes a link. The terminal shows only the link's text.</summary>
+    /// <summary>Makes a link. The plain text has only the link's text.</summary>
     /// <param name="page">The path of the linked page, relative to the folder docs.</param>
     public static AdviceText Link(string text, string page) => Of(text, $"[{text}]({page})");
 
