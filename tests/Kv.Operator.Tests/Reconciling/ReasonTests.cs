@@ -1,10 +1,12 @@
+extern alias plugin;
+
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Recording;
 using Kv.Operator.Tests.Plugin;
-using Kv.Plugin.Advising;
 using Kv.Testing;
+using plugin::Kv.Operator.Problems;
 
 namespace Kv.Operator.Tests.Reconciling;
 
@@ -80,7 +82,7 @@ public sealed partial class ReasonTests
         }
 
         Assert.All(Documented().Where(each => each is ("Degraded", not "AllMembersServe")), each =>
-            Assert.NotNull(Advice.For(each.Reason)));
+            Assert.NotNull(ReasonAdvice.Find(each.Reason)));
     }
 
     private static async Task<HashSet<(string Type, string Reason)>> GivenAsync() =>
