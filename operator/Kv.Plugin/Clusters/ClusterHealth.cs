@@ -10,15 +10,15 @@ namespace Kv.Plugin.Clusters;
 /// scripts and the exit code are all made from this answer, so that they agree.</summary>
 internal sealed class ClusterHealth
 {
-    private static readonly string[] Levels = [Urgencies.Now, Urgencies.Today, Urgencies.Soon, "None"];
+    private static readonly string[] Levels = [Urgencies.Now, Urgencies.Today, Urgencies.Soon, Urgencies.None];
 
     /// <param name="pods">The list of the members' pods. It is null if the user may not list pods.</param>
     /// <param name="snapshots">The list of the namespace's KvSnapshots. It is null if they were not read.</param>
     public ClusterHealth(ClusterView cluster, JsonNode? pods, JsonNode? snapshots, DateTimeOffset now)
     {
         (Cluster, Pods) = (cluster, new MemberPods(cluster, pods));
-        Problem[] lostData = EarlierLife.Of(cluster) is { } life ? [life.ToWarning(snapshots)] : [];
-        Problems = [.. lostData.Concat(Diagnosis.Of(cluster, Pods, now)).OrderBy(each => RankOf(UrgencyOf(each)))];
+        Problems = Diagnosis.Of(cluster, Pods, now);
+        BeganEmpty = EarlierLife.Of(cluster)?.ToWarning(snapshots);
     }
 
     public ClusterView Cluster { get; }
@@ -27,6 +27,9 @@ internal sealed class ClusterHealth
 
     /// <summary>All that is wrong, the worst first.</summary>
     public IReadOnlyList<Problem> Problems { get; }
+
+    /// <summary>The note that the cluster lacks an earlier cluster's data, which its owner may have chosen.</summary>
+    public Problem? BeganEmpty { get; }
 
     public bool NeedsAttention => Problems.Count > 0;
 
@@ -50,14 +53,15 @@ internal sealed class ClusterHealth
                 message = PromotableText.RemoveFrom(message);
 
             // The message of a ready cluster either calls the cluster healthy, or sums up its problems.
-            bool isSuperseded = IsOutdated || (Cluster.Says(ConditionTypes.Ready) && NeedsAttention);
+            bool isWell = !NeedsAttention && BeganEmpty is null;
+            bool isSuperseded = IsOutdated || (Cluster.Says(ConditionTypes.Ready) && !isWell);
             return isSuperseded || Problems.Any(each => each.Message == message) ? null : message;
         }
     }
 
     private bool IsOutdated => Problems.Any(Diagnosis.ShowsOutdatedStatus);
 
-    public static string UrgencyOf(Problem problem) => problem.IsSerious ? Urgencies.Now : Urgencies.Soon;
+    public static string UrgencyOf(Problem problem) => problem.Urgency;
 
     /// <summary>Returns a number that sorts the most urgent first.</summary>
     public static int RankOf(string attention) => Array.IndexOf(Levels, attention);

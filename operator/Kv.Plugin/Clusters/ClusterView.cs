@@ -158,21 +158,6 @@ internal sealed partial class ClusterView(JsonNode json, Kubectl? source = null)
     public JsonNode? Condition(string type) =>
         Array.Find(Status.Items(StatusField.Conditions), each => each.Text("type") == type);
 
-    /// <summary>The problems that the operator reports, the worst first. An operator of an earlier release writes only
-    /// the condition Degraded, and after a downgrade it leaves an outdated status.problems in place. So the list counts
-    /// only if it contains the reason of Degraded. Otherwise the result is that condition alone, or one null
-    /// item.</summary>
-    public JsonNode?[] Problems
-    {
-        get
-        {
-            JsonNode[] listed = Status.Items(StatusField.Problems);
-            JsonNode? degraded = Condition(ConditionTypes.Degraded);
-            bool isCurrent = listed.Any(each => each.Text("reason") == degraded.Text("reason"));
-            return isCurrent ? [.. listed] : [degraded];
-        }
-    }
-
     public JsonObject? PodAnnotations() => Spec.At(SpecField.PodMetadataAnnotations)?.AsObject();
 
     /// <summary>Whether the cluster has the condition with the given status.</summary>

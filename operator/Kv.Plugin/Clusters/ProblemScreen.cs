@@ -6,11 +6,12 @@ namespace Kv.Plugin.Clusters;
 /// <summary>Shows one problem: what is wrong, what to do and how soon, and the command to begin with.</summary>
 internal sealed class ProblemScreen(Screen screen, ClusterView cluster)
 {
-    public static Tone ToneOf(string attention) => attention == Urgencies.Soon ? Tone.Warning : Tone.Bad;
+    public static Tone ToneOf(string attention) =>
+        attention is Urgencies.Soon or Urgencies.None ? Tone.Warning : Tone.Bad;
 
     public void Write(Problem problem)
     {
-        bool isFault = ClusterHealth.UrgencyOf(problem) != Urgencies.Soon;
+        bool isFault = problem.Urgency is Urgencies.Now or Urgencies.Today;
         Write($"{(isFault ? "Fault" : "Warning")}: {problem.Reason}", problem);
     }
 
@@ -24,7 +25,8 @@ internal sealed class ProblemScreen(Screen screen, ClusterView cluster)
         if (problem.Advice.Length > 0)
         {
             string advice = cluster.WithScope(problem.Advice);
-            screen.Line($"What to do {urgency.ToLowerInvariant()}: {advice}", Tone.Strong, indent: 2);
+            string when = urgency == Urgencies.None ? "" : $" {urgency.ToLowerInvariant()}";
+            screen.Line($"What to do{when}: {advice}", Tone.Strong, indent: 2);
         }
 
         if (problem.Command is { } command)

@@ -39,6 +39,8 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         WriteHeadline(health);
         foreach (Problem problem in health.Problems)
             new ProblemScreen(screen, cluster).Write(problem);
+        if (health.BeganEmpty is { } beganEmpty)
+            new ProblemScreen(screen, cluster).Write(beganEmpty);
         WriteRotation();
         screen.Line();
         if (!cluster.IsStandby)
@@ -50,6 +52,8 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         WriteFacts();
         WriteBackups(snapshots);
         WriteProductionGaps();
+        foreach (Problem note in Diagnosis.NotesOn(cluster))
+            new ProblemScreen(screen, cluster).Write(note);
         return !health.NeedsAttention;
     }
 

@@ -65,6 +65,7 @@ public sealed class FleetStatusTests : IDisposable
     {
         JsonNode[] fleet = Healthy(3);
         fleet[1].Items("status.members")[0]["repairedAt"] = DateTime.UtcNow;
+        fleet[1].SetAt("status.observedAt", DateTime.UtcNow);
         Report(fleet[2], "Now", "QuorumLost", "The cluster has lost its quorum.");
         Serve(fleet);
 

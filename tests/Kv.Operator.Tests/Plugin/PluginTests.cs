@@ -45,7 +45,7 @@ public sealed class PluginTests
     }
 
     [Theory]
-    [InlineData("ArchiveVerified", "Unknown", "Checking", "Warning: ArchiveVerified=Unknown")]
+    [InlineData("ArchiveVerified", "Unknown", "Checking", "Warning: BackupUnconfirmed")]
     [InlineData("FaultTolerant", "False", "TooFewMembers", "Wait for the missing members")]
     [InlineData("FaultTolerant", "False", "SingleZone", "Add nodes or zones")]
     public void A_warning_fits_the_cluster(string type, string status, string reason, string text)
@@ -57,7 +57,7 @@ public sealed class PluginTests
     }
 
     [Fact]
-    public void An_old_key_is_a_warning_only_if_it_is_missing()
+    public void An_old_key_is_a_problem_only_if_it_is_missing()
     {
         V1KvCluster cluster = PageSamples.Healthy("demo");
         cluster.Status.Snapshots =
@@ -65,7 +65,7 @@ public sealed class PluginTests
 
         string screen = StatusOf(cluster, DateTimeOffset.UtcNow);
 
-        Assert.Matches("(?s)Warning: BackupKeyMissing.*age1gone", screen);
+        Assert.Matches("(?s)Fault: BackupKeyMissing.*age1gone", screen);
         Assert.DoesNotContain("age1held", screen, Ordinal);
     }
 
@@ -73,7 +73,7 @@ public sealed class PluginTests
     public void A_restore_is_not_taken_for_a_loss_of_nodes()
     {
         V1KvCluster cluster = PageSamples.WithoutQuorum(PageSamples.Healthy("demo"));
-        cluster.Status.Recovery = new KvRecoveryStatus { Number = 1 };
+        (cluster.Status.Recovery, cluster.Status.Problems) = (new KvRecoveryStatus { Number = 1 }, null);
 
         Assert.Contains("A restore has stopped the members", StatusOf(cluster, DateTimeOffset.UtcNow), Ordinal);
     }
@@ -107,7 +107,7 @@ public sealed class PluginTests
     public void A_recovery_is_not_advised_for_a_replaced_source()
     {
         V1KvCluster cluster = PageSamples.WithoutQuorum(PageSamples.Healthy("demo"));
-        cluster.Status.Archive = new KvArchiveStatus { Replaced = true };
+        (cluster.Status.Archive, cluster.Status.Problems) = (new KvArchiveStatus { Replaced = true }, null);
 
         string screen = StatusOf(cluster, DateTimeOffset.UtcNow);
 
@@ -126,7 +126,7 @@ public sealed class PluginTests
 
     [Theory]
     [InlineData("True", "Replaying", "at most 12s behind\nIt reports this. The standby can be promoted.\n")]
-    [InlineData("False", "WrongKey", "not following\n\nFault: WrongKey\n  It reports this.\n")]
+    [InlineData("False", "WrongKey", "not following\n\nFault: NotFollowing\n  It reports this.\n")]
     public void A_standby_names_its_source_and_its_lag_instead_of_members(string status, string reason, string top)
     {
         var now = new DateTime(2026, 1, 31, 12, 0, 0, DateTimeKind.Utc);
@@ -171,7 +171,7 @@ public sealed class PluginTests
 
         string screen = StatusOf(cluster, DateTimeOffset.UtcNow);
 
-        Assert.Matches(@"(?s)ready\n\n.*TooOld.*MEMBER.*\nProduction +lacks \d+ of [^\n]*--verbose lists\n$", screen);
+        Assert.Matches(@"(?s)ready\n\n.*BackupMissing.*MEMBER.*\nProduction +lacks \d+ of [^\n]*--verbose lists\n$", screen);
         Assert.DoesNotContain("healthy", screen, Ordinal);
     }
 
@@ -211,8 +211,8 @@ public sealed class PluginTests
 
         string status = StatusOf(cluster, DateTimeOffset.UtcNow);
 
-        Assert.Contains("PolicyMissing", status, StringComparison.Ordinal);
-        Assert.DoesNotContain("Suspended", status, StringComparison.Ordinal);
+        Assert.Contains("DeletionUnprotected", status, StringComparison.Ordinal);
+        Assert.DoesNotContain("BackupUnconfirmed", status, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -250,7 +250,7 @@ public sealed class PluginTests
         string screen = StatusOf(cluster, DateTimeOffset.UtcNow, width: 40);
 
         Assert.All(screen.Split('\n'), line => Assert.True(line.Length <= 40 && !line.Any(char.IsControl), line));
-        Assert.Matches("(?s)This status is 3h old.*Fault: QuorumLost.*demo-2 +None +down 12m", screen);
+        Assert.Matches("(?s)Fault: QuorumLost.*This status is 3h old.*demo-2 +None +down 12m", screen);
     }
 
     [Fact]

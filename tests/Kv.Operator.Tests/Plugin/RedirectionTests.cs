@@ -125,7 +125,7 @@ public sealed class RedirectionTests : IDisposable
 
     [Theory]
     [InlineData("SourceRestored", "east", @"standby east -n \S+ --to-cluster=west\n")]
-    [InlineData("SourceRebuilt", null, @"standby west -n \S+ --context=SOURCE-SITE --to-context=THIS-SITE\n")]
+    [InlineData("SourceRebuilt", null, @"standby west -n \S+ --context=SOURCE-SITE --to-context=.*current-context..\n")]
     [InlineData("Gap", "east", "standby east ")]
     [InlineData("OtherCluster", "east", "standby east ")]
     [InlineData("SourceReplaced", "east", "standby NEW-SOURCE .* --to-cluster=west\n")]
@@ -142,7 +142,7 @@ public sealed class RedirectionTests : IDisposable
         string screen = PluginTests.StatusOf(cluster, DateTimeOffset.UtcNow);
 
         Assert.Matches($"Fault: {reason}\n  What to do [a-z]+: .*\n +kubectl kv {command}", screen);
-        Assert.DoesNotMatch("kv promote|Promotable=False", screen);
+        Assert.DoesNotMatch("kv promote|NotPromotable", screen);
     }
 
     public void Dispose() => _kubectl.Dispose();

@@ -176,18 +176,18 @@ public sealed class StandbyPlanTests
         "phase": "Standby", "conditions": [{ "type": "Available", "status": "False", "reason": "Standby" },
           { "type": "Promotable", "status": "True", "reason": "WithWarnings", "message": "No CA." }]
         """,
-        "(?s)Warning: Promotable=True .WithWarnings.\n  No CA.*Production +lacks")]
+        "(?s)Warning: PromotionAtRisk\n  No CA.*Production +lacks")]
     [InlineData(
         """
         "phase": "Hibernated", "hibernation": { "step": "Asleep" }, "archive": { "replaced": true },
           "conditions": [{ "type": "Degraded", "status": "True", "reason": "Replaced" }]
         """,
-        "(?s)Fault: Replaced.*kubectl kv standby west --context=NEW-SITE .*--to-context=THIS-SITE --to-namespace=prod")]
+        "(?s)Fault: Replaced.*kv standby west --context=NEW-SITE .*current-context.. --to-namespace=prod")]
     [InlineData(
         """
         "phase": "Hibernated", "hibernation": { "step": "Asleep" }, "archive": { "replaced": true }
         """,
-        "(?s)Use the other site.*Warning: Replaced.*kubectl kv standby west")]
+        "(?s)Use the other site.*Fault: Replaced.*kubectl kv standby west")]
     [InlineData(
         """
         "phase": "Paused", "archive": { "replaced": true }, "conditions": [{ "type": "Paused", "status": "True" },
