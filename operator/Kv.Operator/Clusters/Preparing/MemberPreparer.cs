@@ -29,7 +29,7 @@ internal sealed class MemberPreparer(
         if (members is IMemberCalls calls)
         {
             observation = observation.With(
-                await state.PrefixQuotas.KeepAsync(layout.Cluster, observation, calls, events, token));
+                await state.PrefixQuotas.KeepAsync(layout, observation, calls, events, token));
             await LeaderPreferenceSender.SendAsync(layout.Cluster, observation, calls, token);
         }
 

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
 using Kv.Operator.Api;
+using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Observing.Readers;
 using Kv.Operator.Clusters.Recording;
@@ -53,12 +54,13 @@ public sealed class PrefixQuotaKeeper
     /// prefixes use the most space, for the operator's status page.</summary>
     /// <returns>The problems with the quotas, for the cluster's status.</returns>
     public async Task<Assessment[]> KeepAsync(
-        V1KvCluster cluster,
+        ClusterLayout layout,
         Observation observation,
         IMemberCalls calls,
         IClusterEvents events,
         CancellationToken token)
     {
+        V1KvCluster cluster = layout.Cluster;
         DateTimeOffset now = observation.Observed.Now;
         string text = TextOf(cluster.Spec.PrefixQuotas);
         string?[] problems = cluster.Spec.Paused == true
@@ -73,6 +75,10 @@ public sealed class PrefixQuotaKeeper
         }
 
         await ReadIfDueAsync(text is "" ? ReadInterval : ReadIntervalWithQuotas, observation, calls, token);
+
+        // Such a cluster has no tenants to refuse, and no member that could report the end of the problem.
+        if (layout.IsAsleep || layout.IsStandby)
+            _exceeded = [];
 
         // The status keeps what an earlier operator process has read, until a member answers this one.
         Assessment[] exceeded = _exceeded ?? ExceededQuotas.StoredIn(cluster.Status);
