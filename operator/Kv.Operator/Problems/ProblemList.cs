@@ -111,7 +111,7 @@ internal static class ProblemList
         // Users cannot be managed without a quorum or without access, and those problems are already listed. Besides,
         // AccessDenied means that authentication is on, whatever the status says.
         bool isExplained = !facts.Says(ConditionTypes.Available) || facts.Lists(Reasons.AccessDenied);
-        if (facts.AuthObstacle.Length == 0 || isExplained)
+        if (facts.AuthObstacle.Length == 0 || isExplained || AuthWaits.IsRoutine(facts))
             yield break;
         yield return facts.AwaitsAuthentication
             ? DerivedKinds.AuthenticationOff.With(

@@ -13,6 +13,7 @@ using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Observing.Readers;
 using Kv.Operator.Clusters.Status;
 using Kv.Operator.Members;
+using Kv.Operator.Problems;
 using Kv.Operator.Sites.Planning;
 
 namespace Kv.Operator.Access.Users;
@@ -195,8 +196,8 @@ public sealed class AuthReconciler(
         if (clusters.ViewOf(layout.Cluster) is { } view && PromotionRules.HasPromotionSeal(view))
             return WhileWaiting;
 
-        MemberEndpoint member = clusters.VoterOf(layout.Cluster) ?? throw new UserProblemException(
-            UserStatus.Pending, $"No voting member of the cluster {layout.Name} answers the operator yet.");
+        MemberEndpoint member = clusters.VoterOf(layout.Cluster) ??
+            throw new UserProblemException(UserStatus.Pending, AuthWaits.ForVoter(layout.Name));
         OwnUsers? own = layout.IsAuthManaged
             ? await OwnUsers.ReadAsync(client, layout, member.Login, cancellationToken)
             : null;
@@ -321,7 +322,7 @@ public sealed class AuthReconciler(
         // In the step Trusting, the members do not present the new issuer's certificate yet, so the KvUsers' Secrets
         // must stay as they are.
         if (users.Count > 0 && layout.TlsState.Client.Step == IssuerStep.Trusting)
-            throw new UserProblemException(UserStatus.Pending, $"The cluster {layout.Name} is changing its issuer.");
+            throw new UserProblemException(UserStatus.Pending, AuthWaits.ForIssuer(layout.Name));
         if (users.Count == 0 || layout.Tls?.Client is not { Issuer: CertificateIssuer.Operator })
             return new UserIssuer(null, trusted);
         V1Secret? secret = await client.GetAsync<V1Secret>(layout.AuthoritySecret, layout.Namespace, cancellationToken);
