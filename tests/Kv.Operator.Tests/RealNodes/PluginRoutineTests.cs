@@ -38,7 +38,10 @@ public sealed class PluginRoutineTests : RealNodeTest
         string pod = cluster.PodOf("demo-0").Uid();
         Assert.Equal(["kv-node", "beside"], cluster.PodOf("demo-0").Spec.Containers!.Select(each => each.Name));
 
-        Assert.Contains("demo-2 is the leader.", await FollowThePageAsync(), Ordinal);
+        string shown = await FollowThePageAsync();
+        Assert.Matches($"\n{Site.Space}/demo +None +- +Running +3/3 +none ", shown);
+        Assert.Contains("\"attention\": \"None\"", shown, Ordinal);
+        Assert.Contains("demo-2 is the leader.", shown, Ordinal);
         Assert.NotEqual(pod, cluster.PodOf("demo-0").Uid());
         Assert.Equal(first.Status.ClusterId, (await cluster.UntilReadyAsync()).Status.ClusterId);
 
@@ -57,13 +60,17 @@ public sealed class PluginRoutineTests : RealNodeTest
         Assert.Equal("world\n", await Kv.RunAsync("ctl", "demo", "get", "hello", "--print-value-only"));
     }
 
+    /// <summary>The list of all namespaces exits with 2 if the cluster of another test has a problem.</summary>
+    private static string IgnoreOtherClusters(string command) =>
+        command.EndsWith(" -A", Ordinal) ? $"{command} || [ $? = 2 ]" : command;
+
     private async Task<string> FollowThePageAsync()
     {
         using var folder = new TempDirectory();
         return await DocShell.RunAsync(
             DocCommand.All
                 .Where(each => each.Document == "docs/operate/plugin.md" && each.Text.StartsWith("kubectl kv", Ordinal))
-                .Select(each => (each.Text, each.Text)),
+                .Select(each => (each.Text, IgnoreOtherClusters(each.Text))),
             $$"""kubectl() { command kubectl "$1" --namespace {{Site.Space}} "${@:2}"; }""",
             new Dictionary<string, string>(Kv.Variables) { ["HOME"] = folder.Path },
             TimeSpan.FromMinutes(6));

@@ -34,6 +34,9 @@ public abstract class PageTest : IAsyncLifetime
         ScenarioCluster cluster = await ScenarioCluster.CreateNamedAsync(Site, "demo", spec =>
         {
             (spec.Replicas, spec.Pod) = (replicas, new() { Flags = ["--data-check-time=5s"] });
+
+            // One zone of the sandbox has a single node, so a replacement may share its zone with another member.
+            (spec.Scheduling ??= new()).ZoneSpread = SpreadRule.Off;
             if (!hasBackups)
                 return;
             spec.Snapshots = new SnapshotScheduleSpec { Schedule = "0 0 1 1 *", Destination = backups };

@@ -34,7 +34,10 @@ public sealed class TwoSitePageTests : IAsyncLifetime
         await using var west = new ScenarioCluster(_west, "demo");
         PageWalk tasks = Open(TasksPage, "Create a standby");
         await tasks.RunAsync("kv standby");
-        await tasks.RepeatAsync("kv status");
+
+        // The production values ask for deletion protection, but these sites lack the chart's admission policy.
+        await tasks.RepeatAsync("kv status", code: 2, until: shown =>
+            shown.Contains("Warning: DeletionUnprotected", Ordinal) && !shown.Contains("Fault:", Ordinal));
 
         await SealAsync(east);
         await tasks.Open("Call a switchover off").RunAsync("--call-off");
