@@ -13,6 +13,7 @@ public sealed class SiteStormTests
     [Theory]
     [InlineData(493857)] // Two clusters in a row begin empty, and take no write.
     [InlineData(495333)]
+    [InlineData(810645)]
     [InlineData(494494)] // The owner changes, and the cluster is then restored from the other site's archive.
     [InlineData(494530)]
     [InlineData(494391)] // Retention deletes the timeline with the link to an earlier life.

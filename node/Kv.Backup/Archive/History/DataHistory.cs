@@ -133,6 +133,16 @@ public sealed class DataHistory(ArchiveContents contents)
         return Walk(timeline, followsData: true).FirstOrDefault(BeganEmpty)?.Continues;
     }
 
+    /// <summary>Whether a timeline's data began empty at some time after an earlier timeline.</summary>
+    public bool BeganEmptyAfter(TimelineRecord timeline, TimelineRecord earlier)
+    {
+        // The link of an empty start passes over the clusters that never had a write.
+        bool IsLaterStart(TimelineRecord each) => each.Continues?.Kind == LinkKind.Empty
+            && each.Number > earlier.Number && each.ClusterId != earlier.ClusterId;
+        return EmptyStartOf(timeline)?.Timeline >= earlier.Number
+            || Walk(timeline, followsData: true).Any(IsLaterStart);
+    }
+
     /// <summary>Returns the link of the latest promotion in the place where a timeline's cluster serves.</summary>
     /// <returns>Null if there was no promotion, or if that is not known.</returns>
     public DataLink? PromotionOf(TimelineRecord timeline) => Walk(timeline, followsData: false)

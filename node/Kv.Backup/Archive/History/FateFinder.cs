@@ -36,7 +36,7 @@ internal sealed class FateFinder(ArchiveFolder folder, ArchiveContents contents)
     private FateKind KindOf(TimelineRecord present, TimelineRecord held)
     {
         bool hasLostData = present.Origin > held.Number && present.Continues is null;
-        if (hasLostData || _history.EmptyStartOf(present)?.Timeline >= held.Number)
+        if (hasLostData || _history.BeganEmptyAfter(present, held))
             return FateKind.StartedEmpty;
 
         bool wasReinstalled = present.Owner != held.Owner;
