@@ -110,6 +110,8 @@ internal sealed class ConditionProblems(HealthFacts facts)
         (Following, "False") when condition.Reason == Reasons.Starting && !HasLasted(StartMax, condition) => null,
         (Following, "False") => DerivedKinds.Find(condition.Reason) ?? DerivedKinds.NotFollowing,
         (Promotable, "False") when IsExplainedByFollowing(condition) => null,
+        (Promotable, "False") when condition.Reason is Reasons.MemberUntried or Reasons.ArchiveUntried =>
+            ProblemAfter(StartMax, condition, DerivedKinds.NotPromotable),
         (Promotable, "False") => DerivedKinds.Find(condition.Reason) ?? DerivedKinds.NotPromotable,
         (Promotable, "True") when condition.Reason != Reasons.Prepared => DerivedKinds.PromotionAtRisk,
         _ => null,

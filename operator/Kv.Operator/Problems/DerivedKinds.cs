@@ -74,7 +74,8 @@ internal static class DerivedKinds
 
     public static ProblemKind DeletionUnprotected { get; } = Add(
         nameof(DeletionUnprotected), Soon,
-        $"Install the operator's chart with {Code("deletionProtection: true")}.",
+        $"Install the operator's chart with {Code("deletionProtection: true")}. If your Kubernetes or your rights " +
+        $"do not allow that, turn {Code("spec.deletionProtection")} off.",
         Link("Deletion protection", "operate/pause-and-delete.md#protect-a-cluster-from-deletion"));
 
     // Certificates and users.
@@ -82,9 +83,6 @@ internal static class DerivedKinds
         nameof(CertificateExpired), Now,
         $"Renew the certificate at its issuer. The operator renews its own certificates unless the cluster is paused.",
         Runbook("KvClusterCertificateExpiring"));
-
-    public static ProblemKind CertificateExpiring { get; } =
-        Add(nameof(CertificateExpiring), Today, CertificateExpired.Steps, CertificateExpired.Reading);
 
     public static ProblemKind AuthorityLost { get; } = Add(
         nameof(AuthorityLost), Today,

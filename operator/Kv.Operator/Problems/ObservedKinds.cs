@@ -44,6 +44,12 @@ internal static class ObservedKinds
         $"Restart the clients that still use the old CA, and follow the message.",
         Link("Rotate the CA", "security.md#rotate-the-ca"));
 
+    public static ProblemKind CertificateExpiring { get; } =
+        DerivedKinds.CertificateExpired with { Reason = nameof(CertificateExpiring), Urgency = Urgencies.Today };
+
     public static IReadOnlyList<ProblemKind> All { get; } =
-        [PrefixFull, PrefixOverQuota, QuotasNotEnforced, SnapshotFailed, DeletionFailed, UserRefused, RotationWaiting];
+    [
+        PrefixFull, PrefixOverQuota, QuotasNotEnforced, SnapshotFailed, DeletionFailed, UserRefused, RotationWaiting,
+        CertificateExpiring,
+    ];
 }

@@ -9,7 +9,6 @@ namespace Kv.Operator.Problems;
 internal static class ProblemList
 {
     private static readonly TimeSpan RepairListedFor = TimeSpan.FromDays(1);
-    private static readonly TimeSpan ExpiryWarning = TimeSpan.FromDays(7);
 
     /// <summary>The reasons of the problems that lose data or stop all writes. Among problems of the same urgency,
     /// these come first, in this order.</summary>
@@ -102,8 +101,6 @@ internal static class ProblemList
         DateTimeOffset? end = facts.CertificatesExpireAt;
         if (end <= facts.ObservedAt)
             yield return DerivedKinds.CertificateExpired.With($"A certificate of the cluster expired at {end:u}.");
-        else if (end - facts.ObservedAt < ExpiryWarning)
-            yield return DerivedKinds.CertificateExpiring.With($"A certificate of the cluster expires at {end:u}.");
     }
 
     private static IEnumerable<ListedProblem> OfAuthentication(HealthFacts facts)

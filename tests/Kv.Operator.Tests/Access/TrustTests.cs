@@ -248,6 +248,9 @@ public sealed class TrustTests : IDisposable
 
         Assert.Equal(new DateTimeOffset(mine.Certificate.NotAfter.ToUniversalTime()), both.EndsAt);
         Assert.NotNull(both.Trust);
+
+        // A short-lived certificate is late only in the last quarter of its life.
+        Assert.Equal(both.EndsAt - ((mine.Certificate.NotAfter - mine.Certificate.NotBefore) / 4), both.LateAt);
     }
 
     [Fact]

@@ -171,7 +171,8 @@ public sealed class PluginTests
 
         string screen = StatusOf(cluster, DateTimeOffset.UtcNow);
 
-        Assert.Matches(@"(?s)ready\n\n.*BackupMissing.*MEMBER.*\nProduction +lacks \d+ of [^\n]*--verbose lists\n$", screen);
+        Assert.Matches(
+            @"(?s)ready\n\n.*BackupMissing.*MEMBER.*\nProduction +lacks \d+ of [^\n]*--verbose lists\n$", screen);
         Assert.DoesNotContain("healthy", screen, Ordinal);
     }
 

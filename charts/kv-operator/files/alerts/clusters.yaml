@@ -142,7 +142,7 @@
     max by (namespace, kvcluster, reason) (
     kvcluster_problem{reason=~"Auth.*|User.*|RotationWaiting|QuotasNotEnforced|SourceNotNotified|Deletion.*"} or
     kvcluster_problem{reason=~"(Secret|Claim|Copy|BackupKey)Missing|.*Unusable|BackupUnconfirmed"} or
-    kvcluster_problem{reason=~"ImportFailed|RetentionStalled|PromotionAtRisk"}) == 1
+    kvcluster_problem{reason=~"ImportFailed|RetentionStalled|PromotionAtRisk|LowMemory"}) == 1
   for: 30m
   labels: { severity: warning }
   annotations:

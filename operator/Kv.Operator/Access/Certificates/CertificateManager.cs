@@ -120,8 +120,8 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         }
 
         V1Secret? operatorUser = await ReadOperatorUserAsync(layout, isRequired: mayChange, cancellationToken);
-        DateTimeOffset? earliestExpiry =
-            new[] { peer, member, user, operatorUser }.Select(TlsSecrets.ValidateAndGetExpiry).Min();
+        V1Secret?[] leaves = [peer, member, user, operatorUser];
+        DateTimeOffset? earliestExpiry = leaves.Select(TlsSecrets.ValidateAndGetExpiry).Min();
 
         // A bridge is the temporary Secret that members mount while a port's issuer changes, so that they trust the CAs
         // of both issuers.
@@ -136,6 +136,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         RotationWait? wait = authority is null ? null : RotationWait.Of(layout, authority, clock.GetUtcNow(), Settling);
         var kept = new ClusterCertificates(trust, earliestExpiry)
         {
+            LateAt = leaves.Select(TlsSecrets.LateAt).Min(),
             BridgedAt = bridges.ToDictionary(each => each.Key, each => TlsBridge.TimeOf(each.Value)),
             Rotation = wait?.Describe() ?? authority?.Describe() ?? "",
             Wait = wait,

@@ -27,6 +27,9 @@ public sealed record ClusterCertificates(TlsCredentials? Trust, DateTimeOffset? 
 {
     public static ClusterCertificates None { get; } = new(null, null);
 
+    /// <summary>The time from which the renewal of a certificate is overdue; null without certificates.</summary>
+    public DateTimeOffset? LateAt { get; init; }
+
     /// <summary>A sentence for the status that describes the present step of a CA rotation. It is empty if no rotation
     /// is in progress, and null if the CA's state was not read.</summary>
     public string? Rotation { get; init; }

@@ -18,6 +18,8 @@ internal static class TlsSecrets
     public const string PrivateKey = "tls.key";
     public const string AuthorityKey = "ca.crt";
 
+    private static readonly TimeSpan ExpiryWarningMax = TimeSpan.FromDays(7);
+
     /// <summary>Returns the Secret if it has a certificate, a private key and a CA. Throws
     /// <see cref="BlockedException"/> if the Secret is missing or incomplete, or belongs to a KvUser.</summary>
     public static V1Secret RequireKeys(V1Secret? secret, string name)
@@ -73,6 +75,18 @@ internal static class TlsSecrets
         }
 
         return certificate.NotAfter;
+    }
+
+    /// <summary>Returns the time by which a valid Secret's certificate should have been renewed; null if there is no
+    /// Secret. Issuers renew after two thirds of a certificate's life, so a short-lived one is not late at once.
+    /// </summary>
+    public static DateTimeOffset? LateAt(V1Secret? leaf)
+    {
+        if (leaf is null)
+            return null;
+        var certificate = new IssuedCertificate(leaf.Text(CertificateKey), leaf.Text(PrivateKey));
+        DateTimeOffset end = certificate.NotAfter;
+        return end - new[] { (end - certificate.NotBefore) / 4, ExpiryWarningMax }.Min();
     }
 
     public static TlsCredentials? TrustOf(V1Secret? leaf) => leaf is null

@@ -12,6 +12,7 @@ using Kv.Operator.Clusters.Planning.Context;
 using Kv.Operator.Clusters.Planning.Rules;
 using Kv.Operator.Clusters.Preparing;
 using Kv.Operator.Members;
+using Kv.Operator.Problems;
 using Kv.Operator.Resources.MemberPods;
 
 namespace Kv.Operator.Clusters.Observing;
@@ -97,6 +98,7 @@ internal sealed class ClusterObserver(
             Snapshot = snapshot,
             LogClaims = found.LogClaims,
             CertificatesEndAt = certificates.EndsAt,
+            OtherProblems = ProblemsOf(certificates, observed.Now),
             AuthorityRotation = certificates.Rotation,
             AuthorityRotationOverride = certificates.Wait?.Override,
             AuthorityLoss = certificates.Loss,
@@ -104,6 +106,15 @@ internal sealed class ClusterObserver(
             IsAuthEnabled = observed.IsAuthEnabled,
             Denial = poll.Denial is null ? null : state.Access.OnDenied(layout, certificates.Trust, poll.Denial),
         };
+    }
+
+    /// <summary>An expired certificate is left out, because that problem follows from the status.</summary>
+    private static Assessment[] ProblemsOf(ClusterCertificates certificates, DateTimeOffset now)
+    {
+        if (!(certificates.LateAt < now && now < certificates.EndsAt))
+            return [];
+        string message = $"A certificate of the cluster expires at {certificates.EndsAt:u}.";
+        return [Assessment.Problem(ObservedKinds.CertificateExpiring.Reason, message)];
     }
 
     /// <summary>Adds the facts that follow from the finished observation and from the first step of the reconcile pass,
