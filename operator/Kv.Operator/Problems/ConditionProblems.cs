@@ -1,5 +1,4 @@
 using Kv.Operator.Api;
-using static Kv.Operator.Api.ConditionTypes;
 
 namespace Kv.Operator.Problems;
 
@@ -16,37 +15,45 @@ internal sealed class ConditionProblems(HealthFacts facts)
 
     /// <summary>The types of the conditions that say whether the backups can be relied on.</summary>
     private static readonly string[] BackupTypes =
-        [DestinationReady, CopyDestinationReady, BackupReady, CopyReady, ArchiveReady, ArchiveVerified];
+    [
+        ConditionTypes.DestinationReady, ConditionTypes.CopyDestinationReady, ConditionTypes.BackupReady,
+        ConditionTypes.CopyReady, ConditionTypes.ArchiveReady, ConditionTypes.ArchiveVerified,
+    ];
 
     /// <summary>A cause comes before its effects, so that the first advice is the one to follow.</summary>
     private static IEnumerable<string> Order =>
     [
-        MemberUnreachable, StorageReady, AuthorityLost, Following, Promotable, SourceNotified, .. BackupTypes,
-        SnapshotsImported, ForeignBackups, DeletionProtected, Paused, LeaderPreferred, FaultTolerant, Open,
+        ConditionTypes.MemberUnreachable, ConditionTypes.StorageReady, ConditionTypes.AuthorityLost,
+        ConditionTypes.Following, ConditionTypes.Promotable, ConditionTypes.SourceNotified, .. BackupTypes,
+        ConditionTypes.SnapshotsImported, ConditionTypes.ForeignBackups, ConditionTypes.DeletionProtected,
+        ConditionTypes.Paused, ConditionTypes.LeaderPreferred, ConditionTypes.FaultTolerant, ConditionTypes.Open,
     ];
 
     public IEnumerable<ListedProblem> Find()
     {
         foreach (ConditionFact condition in Order.Select(facts.Condition).OfType<ConditionFact>())
         {
+            string message = condition.Type == ConditionTypes.Paused ? "The cluster is paused." : condition.Message;
             if (KindOf(condition) is { } kind)
-                yield return kind.With(condition.Type == Paused ? "The cluster is paused." : condition.Message);
+                yield return kind.With(message);
         }
     }
 
     private ProblemKind? KindOf(ConditionFact condition) => (condition.Type, condition.Status) switch
     {
-        (MemberUnreachable, "True") => DerivedKinds.MemberUnreachable,
-        (AuthorityLost, "True") => DerivedKinds.AuthorityLost,
-        (StorageReady, _) => OfStorage(condition),
-        (FaultTolerant, "False") => OfPlacement(condition),
-        (LeaderPreferred, "False") => ProblemAfter(StartMax, condition, DerivedKinds.LeaderMisplaced),
-        (Paused, "True") => ProblemAfter(PauseMax, condition, DerivedKinds.Paused),
-        (DeletionProtected, "False") => DerivedKinds.DeletionUnprotected,
-        (Open, "True") => DerivedKinds.Open,
-        (ForeignBackups, "True") => DerivedKinds.ForeignBackups,
-        (SnapshotsImported, "False") when condition.Reason != Reasons.Importing => DerivedKinds.ImportFailed,
-        (Following or Promotable or SourceNotified, _) => OfStandby(condition),
+        (ConditionTypes.MemberUnreachable, "True") => DerivedKinds.MemberUnreachable,
+        (ConditionTypes.AuthorityLost, "True") => DerivedKinds.AuthorityLost,
+        (ConditionTypes.StorageReady, _) => OfStorage(condition),
+        (ConditionTypes.FaultTolerant, "False") => OfPlacement(condition),
+        (ConditionTypes.LeaderPreferred, "False") => ProblemAfter(StartMax, condition, DerivedKinds.LeaderMisplaced),
+        (ConditionTypes.Paused, "True") => ProblemAfter(PauseMax, condition, DerivedKinds.Paused),
+        (ConditionTypes.DeletionProtected, "False") => DerivedKinds.DeletionUnprotected,
+        (ConditionTypes.Open, "True") => DerivedKinds.Open,
+        (ConditionTypes.ForeignBackups, "True") => DerivedKinds.ForeignBackups,
+        (ConditionTypes.SnapshotsImported, "False") when condition.Reason != Reasons.Importing =>
+            DerivedKinds.ImportFailed,
+        (ConditionTypes.Following or ConditionTypes.Promotable or ConditionTypes.SourceNotified, _) =>
+            OfStandby(condition),
         (_, "Unknown") when BackupTypes.Contains(condition.Type) => OfUnknownBackup(condition),
         _ => OfBackup(condition),
     };
@@ -63,7 +70,7 @@ internal sealed class ConditionProblems(HealthFacts facts)
     /// <summary>Without a quorum, advice on the number or the places of the members would mislead.</summary>
     private ProblemKind? OfPlacement(ConditionFact condition) => condition.Reason switch
     {
-        _ when facts.Says(Available, "False") => null,
+        _ when facts.Says(ConditionTypes.Available, "False") => null,
         Reasons.TooFewMembers => DerivedKinds.TooFewMembers,
         Reasons.SharedNode when facts.SpreadsOverNodes => DerivedKinds.QuorumInOnePlace,
         Reasons.SharedZone when facts.SpreadsOverZones => DerivedKinds.QuorumInOnePlace,
@@ -72,27 +79,27 @@ internal sealed class ConditionProblems(HealthFacts facts)
 
     private ProblemKind? OfBackup(ConditionFact backup) => (backup.Type, backup.Status, backup.Reason) switch
     {
-        (ArchiveReady, "True", Reasons.RetentionStalled) => DerivedKinds.RetentionStalled,
+        (ConditionTypes.ArchiveReady, "True", Reasons.RetentionStalled) => DerivedKinds.RetentionStalled,
         (_, _, Reasons.IdentityMismatch) => DerivedKinds.BackupKeyMissing,
         (_, not "False", _) => null,
 
         // The first snapshot is not due yet, or is running. If it fails, the problem SnapshotFailed says so.
-        (BackupReady, _, Reasons.NoneYet) => null,
-        (ArchiveReady, _, Reasons.Starting) when !IsArchiverLate(backup) => null,
+        (ConditionTypes.BackupReady, _, Reasons.NoneYet) => null,
+        (ConditionTypes.ArchiveReady, _, Reasons.Starting) when !IsArchiverLate(backup) => null,
         (_, _, Reasons.SecretMissing) => DerivedKinds.SecretMissing,
         (_, _, Reasons.ClaimMissing) => DerivedKinds.ClaimMissing,
-        (DestinationReady, _, _) => DerivedKinds.DestinationUnusable,
-        (CopyDestinationReady, _, _) => DerivedKinds.CopyDestinationUnusable,
-        (BackupReady, _, _) => DerivedKinds.BackupMissing,
-        (CopyReady, _, _) => DerivedKinds.CopyMissing,
-        (ArchiveReady, _, _) => DerivedKinds.ArchiveFailing,
-        (ArchiveVerified, _, _) => DerivedKinds.TrialRestoreFailed,
+        (ConditionTypes.DestinationReady, _, _) => DerivedKinds.DestinationUnusable,
+        (ConditionTypes.CopyDestinationReady, _, _) => DerivedKinds.CopyDestinationUnusable,
+        (ConditionTypes.BackupReady, _, _) => DerivedKinds.BackupMissing,
+        (ConditionTypes.CopyReady, _, _) => DerivedKinds.CopyMissing,
+        (ConditionTypes.ArchiveReady, _, _) => DerivedKinds.ArchiveFailing,
+        (ConditionTypes.ArchiveVerified, _, _) => DerivedKinds.TrialRestoreFailed,
         _ => null,
     };
 
     /// <summary>An archiver can start only once the cluster serves.</summary>
     private bool IsArchiverLate(ConditionFact archive) => HasLasted(StartMax, archive) &&
-        facts.Condition(Available) is { Status: "True" } available && HasLasted(StartMax, available);
+        facts.Condition(ConditionTypes.Available) is { Status: "True" } available && HasLasted(StartMax, available);
 
     private ProblemKind? OfUnknownBackup(ConditionFact condition) => condition.Reason switch
     {
@@ -106,14 +113,15 @@ internal sealed class ConditionProblems(HealthFacts facts)
 
     private ProblemKind? OfStandby(ConditionFact condition) => (condition.Type, condition.Status) switch
     {
-        (SourceNotified, "False") => DerivedKinds.SourceNotNotified,
-        (Following, "False") when condition.Reason == Reasons.Starting && !HasLasted(StartMax, condition) => null,
-        (Following, "False") => DerivedKinds.Find(condition.Reason) ?? DerivedKinds.NotFollowing,
-        (Promotable, "False") when IsExplainedByFollowing(condition) => null,
-        (Promotable, "False") when condition.Reason is Reasons.MemberUntried or Reasons.ArchiveUntried =>
+        (ConditionTypes.SourceNotified, "False") => DerivedKinds.SourceNotNotified,
+        (ConditionTypes.Following, "False")
+            when condition.Reason == Reasons.Starting && !HasLasted(StartMax, condition) => null,
+        (ConditionTypes.Following, "False") => DerivedKinds.Find(condition.Reason) ?? DerivedKinds.NotFollowing,
+        (ConditionTypes.Promotable, "False") when IsExplainedByFollowing(condition) => null,
+        (ConditionTypes.Promotable, "False") when condition.Reason is Reasons.MemberUntried or Reasons.ArchiveUntried =>
             ProblemAfter(StartMax, condition, DerivedKinds.NotPromotable),
-        (Promotable, "False") => DerivedKinds.Find(condition.Reason) ?? DerivedKinds.NotPromotable,
-        (Promotable, "True") when condition.Reason != Reasons.Prepared => DerivedKinds.PromotionAtRisk,
+        (ConditionTypes.Promotable, "False") => DerivedKinds.Find(condition.Reason) ?? DerivedKinds.NotPromotable,
+        (ConditionTypes.Promotable, "True") when condition.Reason != Reasons.Prepared => DerivedKinds.PromotionAtRisk,
         _ => null,
     };
 
@@ -121,7 +129,7 @@ internal sealed class ConditionProblems(HealthFacts facts)
     /// both conditions.</summary>
     private bool IsExplainedByFollowing(ConditionFact promotable)
     {
-        string? following = facts.Condition(Following)?.Reason;
+        string? following = facts.Condition(ConditionTypes.Following)?.Reason;
         return promotable.Reason == following || (promotable.Reason, following) is (Reasons.NoData, Reasons.Starting);
     }
 

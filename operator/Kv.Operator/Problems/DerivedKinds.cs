@@ -1,5 +1,4 @@
 using Kv.Operator.Api;
-using static Kv.Operator.Api.Urgencies;
 using static Kv.Operator.Problems.AdviceText;
 
 namespace Kv.Operator.Problems;
@@ -8,6 +7,11 @@ namespace Kv.Operator.Problems;
 /// the entries with these reasons and derives them again, so no other code may list one of them.</summary>
 internal static class DerivedKinds
 {
+    private const string Now = Urgencies.Now;
+    private const string Today = Urgencies.Today;
+    private const string Soon = Urgencies.Soon;
+    private const string None = Urgencies.None;
+
     private static readonly List<ProblemKind> Kinds = [];
 
     private static readonly AdviceText StandbyRunbook = Runbook("KvClusterStandbyNotReady");

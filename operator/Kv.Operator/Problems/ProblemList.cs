@@ -63,10 +63,10 @@ internal static class ProblemList
         foreach (ConditionFact condition in facts.Conditions)
         {
             bool isProblem = condition is
-                { Type: ConditionTypes.Available, Status: "False", Reason: Reasons.QuorumLost or Reasons.DataLost } or
-                { Type: ConditionTypes.Degraded, Status: "True" } or
-                { Type: ConditionTypes.SpecValid, Status: "False" } or
-                { Type: ConditionTypes.StorageReady, Reason: Reasons.CannotGrow or Reasons.CannotShrink };
+            { Type: ConditionTypes.Available, Status: "False", Reason: Reasons.QuorumLost or Reasons.DataLost } or
+            { Type: ConditionTypes.Degraded, Status: "True" } or
+            { Type: ConditionTypes.SpecValid, Status: "False" } or
+            { Type: ConditionTypes.StorageReady, Reason: Reasons.CannotGrow or Reasons.CannotShrink };
             if (isProblem)
                 yield return new ListedProblem(condition.Reason, condition.Message);
         }

@@ -15,7 +15,7 @@ internal static class ProblemRating
     {
         if (ObservedKinds.All.FirstOrDefault(kind => kind.Reason == problem.Reason) is { } observed)
             return observed.With(problem.Message);
-        ReasonAdvice? entry = ReasonAdvice.Find(problem.Reason);
+        var entry = ReasonAdvice.Find(problem.Reason);
         return problem with
         {
             Urgency = entry?.Urgency ?? Urgencies.Today,

@@ -1,4 +1,3 @@
-using Kv.Operator.Api;
 using Kv.Operator.Problems;
 using Kv.Plugin.Advising;
 using Kv.Plugin.EarlierReleases;

@@ -14,6 +14,8 @@ namespace Kv.Plugin.Commands;
 /// plugin.</summary>
 internal sealed class Invocation(ParseResult parsed, CancellationToken interrupted)
 {
+    private const int UsualMinutes = 60;
+
     // The default encoder would escape characters of keys that are harmless outside HTML, such as + and &.
     private static readonly JsonSerializerOptions Readable =
         new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, WriteIndented = true };
@@ -30,7 +32,8 @@ internal sealed class Invocation(ParseResult parsed, CancellationToken interrupt
 
     public static Option<bool> Yes { get; } = new("--yes", "-y") { Description = "do not ask" };
 
-    public static Option<int> Minutes { get; } = Number("--wait-minutes", "how long to follow the progress", 60);
+    public static Option<int> Minutes { get; } =
+        Number("--wait-minutes", "how long to follow the progress", UsualMinutes);
 
     public static Option<bool> Verbose { get; } = Flag("--verbose", "show each of the operator's steps");
 

@@ -89,7 +89,8 @@ internal sealed class SiteStormChecks(SiteGroup group, WriteLedger ledger, Rando
         Site home = ledger.HomeOf(moment.State.ClusterId);
         TimelineWindow? window = (await home.World.OpenAsync()).Windows
             .FirstOrDefault(each => each.Timeline.Record!.ClusterId == moment.State.ClusterId && each.Covers(target));
-        if (window is null || ledger.Undated.Contains(moment) || (home != serving && moment.Promotions < promotions - 1))
+        bool isTooFarBack = home != serving && moment.Promotions < promotions - 1;
+        if (window is null || ledger.Undated.Contains(moment) || isTooFarBack)
             return null; // The moment was never archived or dated, or is in an archive that nothing names.
 
         // The status lists the site's timelines from before it was a standby, and the administrator may name those.

@@ -9,7 +9,8 @@ namespace Kv.Node.Tests.Structure;
 [Quick(ReadsSource = true)]
 public sealed partial class ConditionUseTests
 {
-    private static readonly string[] Reporters = ["Clusters/Recording/", "StatusPage/", "Hosting/ClusterMetrics.cs"];
+    private static readonly string[] Reporters =
+        ["Clusters/Recording/", "Clusters/Status/HealthSummary.cs", "StatusPage/", "Hosting/ClusterMetrics.cs"];
 
     [Fact]
     public void Only_reporters_and_translators_read_the_conditions_of_a_cluster()

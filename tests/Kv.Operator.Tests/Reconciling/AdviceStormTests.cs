@@ -3,6 +3,7 @@ using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Resources.MemberPods;
+using Kv.Operator.Tests.Health;
 using Kv.Operator.Tests.Planning;
 using Kv.Testing;
 

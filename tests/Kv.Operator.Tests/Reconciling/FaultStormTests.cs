@@ -5,6 +5,7 @@ using Kv.Operator.Backups.Schedules;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Status;
+using Kv.Operator.Tests.Health;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;

@@ -1,3 +1,4 @@
+using Kv.Operator.Tests.Health;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;

@@ -4,6 +4,7 @@ using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Status;
+using Kv.Operator.Tests.Health;
 using Kv.Plugin.Clusters;
 using Kv.Testing;
 
@@ -163,6 +164,7 @@ public sealed class HealthSummaryTests : IDisposable
     {
         using var world = new SnapshotHarness();
         WatchedDeletions.Define(world.Api);
+        world.Api.Add(new V1Namespace { Metadata = new() { Name = "default" } });
         if (hasNoFinalizer)
             world.StartWatching();
         world.AddSecret();

@@ -77,8 +77,7 @@ public sealed partial class ReasonTests
             // PastTests has the messages of several lines.
             if (fault is null || fault.Message.Contains('\n', StringComparison.Ordinal))
                 continue;
-            Assert.Contains(
-                $"Fault: {fault.Reason}\n  {fault.Message}\n  What to do ", screen, StringComparison.Ordinal);
+            Assert.Contains($": {fault.Reason}\n  {fault.Message}\n  What to do ", screen, StringComparison.Ordinal);
         }
 
         Assert.All(Documented().Where(each => each is ("Degraded", not "AllMembersServe")), each =>

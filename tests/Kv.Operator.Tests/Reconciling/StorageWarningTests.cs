@@ -51,7 +51,7 @@ public sealed class StorageWarningTests
 
         string screen = PluginTests.StatusOf(harness.Cluster!, DateTimeOffset.UtcNow);
 
-        Assert.Equal(isShown, screen.Contains("StorageReady=True", StringComparison.Ordinal));
+        Assert.Equal(isShown, screen.Contains("Warning: LowMemory", StringComparison.Ordinal));
     }
 
     /// <summary>One member on a volume of 1Gi.</summary>

@@ -4,7 +4,7 @@ using Grpc.Core;
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
-using Kv.Operator.Tests.Reconciling;
+using Kv.Operator.Tests.Health;
 
 namespace Kv.Operator.Tests.Scenarios;
 

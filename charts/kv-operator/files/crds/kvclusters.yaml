@@ -16,8 +16,8 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - jsonPath: ".status.version"
-      name: Version
+    - jsonPath: ".status.attention"
+      name: Attention
       type: string
     - jsonPath: ".spec.replicas"
       name: Replicas
@@ -25,11 +25,17 @@ spec:
     - jsonPath: ".status.readyReplicas"
       name: Ready
       type: integer
-    - jsonPath: ".status.leader"
-      name: Leader
-      type: string
     - jsonPath: ".status.phase"
       name: Phase
+      type: string
+    - jsonPath: ".status.backup"
+      name: Backup
+      type: string
+    - jsonPath: ".status.restorableUntil"
+      name: Backup-Age
+      type: date
+    - jsonPath: ".status.release"
+      name: Release
       type: string
     - jsonPath: ".metadata.creationTimestamp"
       name: Age
@@ -37,8 +43,12 @@ spec:
     - jsonPath: ".status.observedAt"
       name: Observed
       type: date
-    - jsonPath: ".status.release"
-      name: Release
+    - jsonPath: ".status.version"
+      name: Version
+      priority: 1
+      type: string
+    - jsonPath: ".status.leader"
+      name: Leader
       priority: 1
       type: string
     - jsonPath: ".status.message"
@@ -3034,6 +3044,9 @@ spec:
                     description: The timeline of that trial restore.
                     type: integer
                     format: int32
+              attention:
+                description: "How soon a person must act, as the worst problem says: Now, Today or Soon. None without a problem."
+                type: string
               auth:
                 description: State of spec.auth.enabled and of the KvUsers. Unset if the cluster has never had either.
                 type: object
@@ -3062,6 +3075,9 @@ spec:
                 type: string
               authorityRotationOverride:
                 description: The value of the annotation kvoperator.io/refuse-clients that lets the CA rotation go on. Set only while the rotation waits for clients.
+                type: string
+              backup:
+                description: "What holds the restorable data: Archive, Snapshot or Standby. None if there is no backup."
                 type: string
               certificatesExpireAt:
                 description: "Earliest expiry time of the cluster's certificates."
@@ -3309,7 +3325,7 @@ spec:
                 description: Pod template hash and member list, recorded at each restart of a rolling update. The operator uses them to detect unexpected membership changes.
                 type: string
               message:
-                description: What the operator is doing or waiting for.
+                description: What the operator is doing or waiting for. If it is idle, the worst problem, if any.
                 type: string
               moveFailedAt:
                 description: Time when the operator last cancelled a move of a member to another node.
@@ -3369,17 +3385,23 @@ spec:
                 description: "One-word summary of the cluster's state, such as Running. See conditions for details."
                 type: string
               problems:
-                description: All that is wrong, the worst first. The condition Degraded names one of them.
+                description: All that is wrong, the worst first. Absent if no person has to act.
                 type: array
                 maxItems: 16
                 items:
                   type: object
                   properties:
+                    advice:
+                      description: What a person should do about it.
+                      type: string
                     message:
-                      description: The cause, and what cures it.
+                      description: What is wrong, and its cause.
                       type: string
                     reason:
-                      description: One of the reasons of the condition Degraded.
+                      description: "The kind of problem, such as MemberDown. The manual's troubleshooting page explains each reason."
+                      type: string
+                    urgency:
+                      description: "How soon a person must act: Now, Today or Soon."
                       type: string
               quorumLostSince:
                 description: Time when the cluster lost quorum. Unset while it has quorum.
@@ -3469,6 +3491,10 @@ spec:
                 description: Number of members, including those that are joining and excluding those that are being removed.
                 type: integer
                 format: int32
+              restorableUntil:
+                description: The newest moment that the snapshots or the archive can restore. Unset if there is no backup.
+                type: string
+                format: date-time
               restoredFrom:
                 description: The spec.bootstrap.fromSnapshot that the cluster formed with. It stays if that field is removed.
                 type: object

@@ -12,9 +12,4 @@ internal static class SettledCluster
         cluster.Status is { Phase: "Running", AuthorityRotation: null } &&
         cluster.Status.ObservedGeneration == cluster.Generation() &&
         cluster.DeletionTimestamp() is null;
-
-    /// <summary>Whether the members or their objects have a problem. Other problems, such as a failed backup, do not
-    /// change how the cluster's own controller works.</summary>
-    public static bool IsDegraded(this V1KvCluster cluster) =>
-        StoredConditions.Find(cluster.Status, ConditionTypes.Degraded)?.Status == "True";
 }

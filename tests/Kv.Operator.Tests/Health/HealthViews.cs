@@ -11,7 +11,7 @@ using Kv.Plugin.Clusters;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
 
-namespace Kv.Operator.Tests.Reconciling;
+namespace Kv.Operator.Tests.Health;
 
 /// <summary>Checks that every view of a cluster's health says what status.problems says.</summary>
 internal static partial class HealthViews
