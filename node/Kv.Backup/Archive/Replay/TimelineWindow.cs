@@ -89,10 +89,19 @@ public sealed record TimelineWindow(Timeline Timeline, LogEnd End)
     };
 
     public override string ToString() =>
-        $"timeline {Timeline.Number} of the cluster {Timeline.Record!.ClusterId} reaches from "
+        $"timeline {Timeline.Number} of the cluster {Timeline.Record!.ClusterId}{DescribeOrigin()} reaches from "
         + $"{ArchiveTime.ToText(ArchiveTime.ToMark(End.StartOf(Timeline.Bases[0])))} (revision {From.Revision}) to "
         + $"{ArchiveTime.ToText(Until.Time)} (revision {Until.Revision})"
         + $"{(Damage is null ? "" : $", and {Damage.Message}")}";
+
+    private string DescribeOrigin() => Timeline.Record!.Continues switch
+    {
+        { Kind: LinkKind.Restore } link => $" (restored from {link.ClusterId})",
+        { Kind: LinkKind.Promotion } link => $" (promoted from {link.ClusterId})",
+        { Kind: LinkKind.Rebuild } => " (recovered from a survivor)",
+        { Kind: LinkKind.Empty } => " (began empty)",
+        _ => "",
+    };
 
     private static async Task<LogEnd> FindSoundEndAsync(
         ArchiveFolder folder, Timeline timeline, long last, CancellationToken token)
