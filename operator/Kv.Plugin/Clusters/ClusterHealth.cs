@@ -10,8 +10,6 @@ namespace Kv.Plugin.Clusters;
 /// scripts and the exit code are all made from this answer, so that they agree.</summary>
 internal sealed class ClusterHealth
 {
-    private static readonly string[] Levels = [Urgencies.Now, Urgencies.Today, Urgencies.Soon, Urgencies.None];
-
     /// <param name="pods">The list of the members' pods. It is null if the user may not list pods.</param>
     /// <param name="snapshots">The list of the namespace's KvSnapshots. It is null if they were not read.</param>
     public ClusterHealth(ClusterView cluster, JsonNode? pods, JsonNode? snapshots, DateTimeOffset now)
@@ -34,7 +32,7 @@ internal sealed class ClusterHealth
     public bool NeedsAttention => Problems.Count > 0;
 
     /// <summary>The urgency of the worst problem, or "None".</summary>
-    public string Attention => NeedsAttention ? UrgencyOf(Problems[0]) : Levels[^1];
+    public string Attention => NeedsAttention ? Problems[0].Urgency : Urgencies.None;
 
     public string Phase => IsOutdated ? "Unknown" : Cluster.Status.At(StatusField.Phase)?.Text() ?? "Unknown";
 
@@ -60,11 +58,6 @@ internal sealed class ClusterHealth
     }
 
     private bool IsOutdated => Problems.Any(Diagnosis.ShowsOutdatedStatus);
-
-    public static string UrgencyOf(Problem problem) => problem.Urgency;
-
-    /// <summary>Returns a number that sorts the most urgent first.</summary>
-    public static int RankOf(string attention) => Array.IndexOf(Levels, attention);
 
     /// <summary>Describes a member's health in one word, which is "ok", "down" or the name of an alarm unless the
     /// member is asleep, joining or leaving.</summary>

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Kv.Operator.Api;
+using Kv.Operator.Problems;
 using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Clusters;
@@ -35,7 +36,7 @@ internal sealed class Fleet(Kubectl kubectl, bool spansNamespaces)
         [
             .. clusters
                 .Select(each => new ClusterHealth(each, podsOf(each.Title), snapshotsIn(each.Namespace), now))
-                .OrderBy(each => ClusterHealth.RankOf(each.Attention))
+                .OrderBy(each => ProblemList.RankOf(each.Attention))
                 .ThenBy(each => each.Cluster.Namespace, StringComparer.Ordinal)
                 .ThenBy(each => each.Cluster.Name, StringComparer.Ordinal),
         ];

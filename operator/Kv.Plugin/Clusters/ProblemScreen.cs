@@ -17,7 +17,7 @@ internal sealed class ProblemScreen(Screen screen, ClusterView cluster)
 
     public void Write(string title, Problem problem)
     {
-        string urgency = ClusterHealth.UrgencyOf(problem);
+        string urgency = problem.Urgency;
         screen.Line();
         screen.Line(title, ToneOf(urgency));
         if (problem.Message.Length > 0)

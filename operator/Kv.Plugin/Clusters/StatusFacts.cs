@@ -51,7 +51,7 @@ internal static class StatusFacts
     private static JsonObject Of(Problem problem, ClusterView cluster) => new()
     {
         ["reason"] = problem.Reason,
-        ["urgency"] = ClusterHealth.UrgencyOf(problem),
+        ["urgency"] = problem.Urgency,
         ["message"] = cluster.WithScope(problem.Message),
         ["advice"] = cluster.WithScope(problem.Advice),
         ["command"] = problem.Command,
