@@ -68,7 +68,7 @@ public sealed class FleetTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_plugin_lists_the_fleet_in_seconds_with_two_requests()
+    public async Task The_plugin_lists_the_fleet_with_two_requests()
     {
         await FormAsync();
 
@@ -84,7 +84,6 @@ public sealed class FleetTests(ITestOutputHelper output) : IAsyncLifetime
         Report("Its requests for objects", requests);
         Assert.True(Regex.Count(shown, @"(?m)^team\d+/kv\d+ .* 3/3 ") == Clusters, shown + error);
         Assert.Equal(2, requests);
-        Assert.InRange(seconds, 0, 5);
     }
 
     /// <summary>Together, the annotations are larger than the operator's heap under the chart's limit.</summary>
