@@ -44,6 +44,9 @@ internal sealed class FleetCopies(Uri store) : IDisposable
         // The first cluster of a namespace brings the objects that all of them share.
         bool bringsNamespace = copy.Number % FleetNames.PerNamespace == 0;
         IEnumerable<StoredText> wanted = bringsNamespace ? _originals : _originals.Where(IsOfCluster);
+
+        // The register is compressed, so a copy would keep the first cluster's KvUser, and revoke it as a deleted one.
+        wanted = wanted.Where(each => !each.Key.EndsWith(Names.IssuedCertificatesSuffix, StringComparison.Ordinal));
         var puts = new TxnRequest { Success = { Replace(wanted, words).Select(each => each.ToPut()) } };
         await new KV.KVClient(_channel).TxnAsync(puts);
     }
