@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Kv.Plugin.Clusters;
 using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
@@ -134,6 +135,10 @@ internal static class HistoryCommand
                 Tone.Plain)),
             keepsAllColumns: true);
         string keys = Kubectl.Quote($"--prefix={run.Of(Key) ?? run.Of(Prefix)}");
+
+        // As a prefix alone, a key would also select every longer key.
+        if (run.Of(Key) is { } key)
+            keys += $" {Kubectl.Quote($"--match=^{Regex.Escape(key)}$")}";
         run.Screen.Line("To get a state back, add its flags to the first command, or for all keys to the second:");
         run.Screen.Command($"kubectl kv undo {run.Change.Title} {keys}");
         run.Screen.Command($"kubectl kv restore {run.Change.Title}");

@@ -158,7 +158,8 @@ public sealed class EarlierArchiveTests : IDisposable
     }
 
     [Theory]
-    [InlineData("history west --of=/a --limit=1", "\n    kubectl kv undo west --prefix=/a\n")]
+    [InlineData("history west --of=/a --limit=1", @"\n    kubectl kv undo west --prefix=/a '--match=\^/a\$'\n")]
+    [InlineData("history west --prefix=/a --limit=1", "\n    kubectl kv undo west --prefix=/a\n")]
     [InlineData("history west --of=/a --limit=1 -o yaml", "^- time: .*\n  timeline: 2\n  key: \"a\\\\u001bb\"\n$")]
     [InlineData("lost-writes west -o yaml", "^- time: ")]
     public async Task Neither_a_change_nor_a_note_of_a_Job_can_control_the_terminal(string command, string shown)
