@@ -120,12 +120,14 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         string next = cluster.Status.Time(StatusField.SnapshotsNextRun) is { } due
             ? $"; next in {Screen.Age(due - now)}"
             : "";
+        bool isOlder = last.Time(SnapshotField.CompletedAt) < cluster.Json.Time("metadata.creationTimestamp");
+        string origin = isOlder ? ", from before this KvCluster was created" : "";
         screen.Fact("Snapshot", (snapshots, last) switch
         {
             (null, _) => "unknown, because the KvSnapshots cannot be read",
             (_, null) => $"none{next}",
             _ => $"{last.Name()}, {Screen.Age(now - last.Time(SnapshotField.CompletedAt))} ago, revision " +
-                $"{last.Text(SnapshotField.Revision)}{next}",
+                $"{last.Text(SnapshotField.Revision)}{origin}{next}",
         });
         WriteTimelines();
         if (cluster.Id != "" && cluster.Spec.At(SpecField.StandbyDestination) is not null)

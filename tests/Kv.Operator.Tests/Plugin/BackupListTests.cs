@@ -47,6 +47,21 @@ public sealed class BackupListTests : IDisposable
     }
 
     [Theory]
+    [InlineData("2000", false)]
+    [InlineData("2999", true)]
+    public async Task The_status_says_if_the_newest_snapshot_is_older_than_the_cluster(string year, bool isOlder)
+    {
+        JsonNode cluster = _kubectl.ReadJson("cluster");
+        cluster["metadata"]!["creationTimestamp"] = $"{year}-01-01T00:00:00Z";
+        _kubectl.Write("cluster", cluster.ToJsonString());
+
+        (_, string text, _) = await _kubectl.RunPluginAsync("status demo");
+
+        Assert.Matches("Snapshot +older, ", text);
+        Assert.Equal(isOlder, text.Contains("from before this KvCluster was created", Ordinal));
+    }
+
+    [Theory]
     [InlineData(false, "cannot be read: forbidden")]
     [InlineData(true, "is damaged")]
     public async Task Without_the_operators_list_a_note_says_what_may_be_missing(bool isReadable, string cause)
