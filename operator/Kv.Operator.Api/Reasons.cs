@@ -64,6 +64,7 @@ public static class Reasons
     // The snapshots, the archive or a standby have a problem.
     public const string SecretMissing = nameof(SecretMissing);
     public const string ClaimMissing = nameof(ClaimMissing);
+    public const string InvalidSchedule = nameof(InvalidSchedule);
     public const string NoneLeft = nameof(NoneLeft);
     public const string IdentityMismatch = nameof(IdentityMismatch);
     public const string IdentityMissing = nameof(IdentityMissing);

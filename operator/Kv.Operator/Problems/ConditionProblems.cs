@@ -88,6 +88,7 @@ internal sealed class ConditionProblems(HealthFacts facts)
         (ConditionTypes.ArchiveReady, _, Reasons.Starting) when !IsArchiverLate(backup) => null,
         (_, _, Reasons.SecretMissing) => DerivedKinds.SecretMissing,
         (_, _, Reasons.ClaimMissing) => DerivedKinds.ClaimMissing,
+        (_, _, Reasons.InvalidSchedule) => DerivedKinds.InvalidSchedule,
         (ConditionTypes.DestinationReady, _, _) => DerivedKinds.DestinationUnusable,
         (ConditionTypes.CopyDestinationReady, _, _) => DerivedKinds.CopyDestinationUnusable,
         (ConditionTypes.BackupReady, _, _) => DerivedKinds.BackupMissing,

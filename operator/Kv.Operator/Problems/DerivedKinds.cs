@@ -112,9 +112,16 @@ internal static class DerivedKinds
         Reasons.ClaimMissing, Today,
         $"Create the PVC that the message names, or correct its name in the spec.", Destinations);
 
+    public static ProblemKind InvalidSchedule { get; } = Add(
+        Reasons.InvalidSchedule, Today,
+        $"Correct the value in {Code("spec.snapshots")} that the message quotes.",
+        Link("Snapshots", "backup/snapshots.md"));
+
     public static ProblemKind DestinationUnusable { get; } = Add(
         nameof(DestinationUnusable), Today,
-        $"Correct the destination in {Code("spec.snapshots")}, or its rights.", Permissions);
+        $"Snapshots fail until you correct the destination in {Code("spec.snapshots")}, or the cause that the " +
+        $"message names.",
+        Permissions);
 
     public static ProblemKind CopyDestinationUnusable { get; } = Add(
         nameof(CopyDestinationUnusable), Today,

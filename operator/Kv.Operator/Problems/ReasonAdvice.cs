@@ -34,7 +34,7 @@ internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceTex
         new(
             Reasons.BackupsUnreadable,
             $"A new cluster starts no member, because it cannot read its backup folders to see whether it is new.",
-            $"Correct what the message names, such as the bucket or its Secret. The operator retries."),
+            $"Correct what the message names, such as the bucket, its Secret or the PVC. The operator retries."),
         new(
             Reasons.CertManagerMissing,
             $"The spec uses cert-manager, which is not installed.",
@@ -111,7 +111,7 @@ internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceTex
         {
             PlainSteps =
                 $"Bring back the members' nodes and volumes. If you cannot, run kubectl kv recover NAME. If their " +
-                $"files are damaged, use kubectl kv restore NAME, or without a backup kubectl kv accept NAME.",
+                $"files are damaged, that command says how to go on.",
         },
         new(
             Reasons.Corrupt,
@@ -149,7 +149,7 @@ internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceTex
             $"No volume with the cluster's data is left.",
             $"{Link("Restore a backup", "backup/README.md")}.")
         {
-            PlainSteps = $"Run kubectl kv backups NAME, then kubectl kv restore NAME.",
+            PlainSteps = $"Run kubectl kv backups NAME. Then add --snapshot or --to to kubectl kv restore NAME.",
         },
         new(
             Reasons.RestoreFailed,

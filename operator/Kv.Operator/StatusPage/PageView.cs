@@ -80,7 +80,7 @@ internal sealed class PageView
         <p id="news" class="unseen" role="status"></p>
         <main id="parts">
         {Parts.Select(part => part.Element)}</main>
-        <footer><p>For advice on a cluster, run <code>kubectl kv status NAME</code>.</p></footer>
+        <footer><p>For the same answer in a terminal, run <code>kubectl kv status -A</code>.</p></footer>
         {PageAssets.Script}
         </body>
         </html>

@@ -93,14 +93,15 @@ internal sealed record ClusterChange(Kubectl Kubectl, Screen Screen, string Name
                     return json;
                 bool isStale = json.Number(ClusterField.ObservedGeneration) < json.Number("metadata.generation");
                 if (!isStale && describe?.Invoke(json) is { Length: > 0 } text && text != shown)
-                    Screen.Fact($"[{clock.Elapsed:hh\\:mm\\:ss}]", shown = text);
+                    Screen.Fact($"[{clock.Elapsed:hh\\:mm\\:ss}]", Kubectl.WithScope(shown = text));
             }
 
             await Task.Delay(Interval, Kubectl.Interrupted);
         }
 
+        string last = shown is null ? "" : $" ({Kubectl.WithScope(shown).TrimEnd('.')})";
         throw new PluginException(
-            $"{entity} is not done after {Screen.Age(Timeout)}{(shown is null ? "" : $" ({shown.TrimEnd('.')})")}. " +
+            $"{entity} is not done after {Screen.Age(Timeout)}{last}. " +
             $"To see what the operator does, run kubectl kv status {Title}");
     }
 }

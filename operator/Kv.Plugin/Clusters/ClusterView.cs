@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using System.Text.RegularExpressions;
 using Kv.Operator.Api;
 using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
@@ -9,7 +8,7 @@ namespace Kv.Plugin.Clusters;
 /// <summary>A KvCluster as it was read at one moment, with the questions that the commands ask about it.</summary>
 /// <param name="source">The kubectl that read the object. Commands that are suggested to the user repeat its
 /// flags.</param>
-internal sealed partial class ClusterView(JsonNode json, Kubectl? source = null)
+internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
 {
     public const string Resource = $"{ResourceKinds.ClusterPlural}.{Names.Group}";
     public const string Snapshots = $"{ResourceKinds.SnapshotPlural}.{Names.Group}";
@@ -70,6 +69,9 @@ internal sealed partial class ClusterView(JsonNode json, Kubectl? source = null)
     public JsonNode? Spec => field ??= SecuritySections.Complete(json);
 
     public JsonNode? Status => json["status"];
+
+    /// <summary>The status's message, whose commands have the user's flags.</summary>
+    public string Message => WithScope(Status.Text(StatusField.Message));
 
     /// <summary>The destination to which the cluster writes its archive. It is null if the cluster has no
     /// archive.</summary>
@@ -150,10 +152,8 @@ internal sealed partial class ClusterView(JsonNode json, Kubectl? source = null)
     /// <summary>Returns the flags that a suggested command needs to reach a namespace at this cluster's site.</summary>
     public string ScopeIn(string @namespace) => string.Join(' ', ["-n", @namespace, .. source?.QuotedFlags ?? []]);
 
-    /// <summary>Adds the user's flags to the commands in a text from the operator, which knows only the namespace. A
-    /// command that already names a site stays as it is.</summary>
-    public string WithScope(string text) =>
-        NamespaceFlag().Replace(text, flag => ScopeIn(flag.Groups["namespace"].Value));
+    /// <inheritdoc cref="Kubectl.WithScope"/>
+    public string WithScope(string text) => source?.WithScope(text) ?? text;
 
     public JsonNode? Condition(string type) =>
         Array.Find(Status.Items(StatusField.Conditions), each => each.Text("type") == type);
@@ -181,7 +181,4 @@ internal sealed partial class ClusterView(JsonNode json, Kubectl? source = null)
         bool isSummary = condition.Text("type") is ConditionTypes.Ready or ConditionTypes.Degraded;
         return isSummary && condition.Text("reason") is Reasons.Sealed or Reasons.Replaced;
     }
-
-    [GeneratedRegex("(?<=kubectl .* )-n (?<namespace>(?>[a-z0-9-]+))(?! '?--(context|kubeconfig|as)=)")]
-    private static partial Regex NamespaceFlag();
 }

@@ -63,5 +63,9 @@ internal sealed class FleetScreen(Screen screen, DateTimeOffset now)
         (ClusterView cluster, Problem worst) = (health.Cluster, health.Problems[0]);
         new ProblemScreen(screen, cluster).Write(
             $"{cluster.Title}: {worst.Reason}", worst with { Command = worst.Command ?? cluster.StatusCommand });
+        if (health.Problems.Count == 1)
+            return;
+        string others = string.Join(", ", health.Problems.Skip(1).Select(each => each.Reason).Distinct());
+        screen.Line($"It also has: {others}. To see them, run {cluster.StatusCommand}", indent: 2);
     }
 }

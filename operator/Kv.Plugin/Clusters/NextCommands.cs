@@ -21,7 +21,7 @@ internal static class NextCommands
         Reasons.ClaimMissing, Reasons.EtcdUnreachable, Reasons.EtcdUntrusted, Reasons.EtcdUnsupported,
         Reasons.EtcdIsAnother, Reasons.EtcdMismatch, Reasons.BackupsUnreadable,
         nameof(DerivedKinds.AuthenticationOff), nameof(DerivedKinds.DestinationUnusable),
-        nameof(DerivedKinds.CopyDestinationUnusable),
+        nameof(DerivedKinds.CopyDestinationUnusable), Reasons.InvalidSchedule,
     ];
 
     /// <summary>Returns the command for a problem of a cluster in its present state; null if there is none.</summary>

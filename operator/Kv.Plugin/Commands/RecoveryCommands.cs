@@ -161,7 +161,7 @@ internal static class RecoveryCommands
         if (!copy.Says(ConditionTypes.Ready))
         {
             throw new PluginException(
-                $"the cluster {name} was created, but is not ready. {copy.Status.Text(StatusField.Message)} To see " +
+                $"the cluster {name} was created, but is not ready. {copy.Message} To see " +
                 $"what to do, run {copy.StatusCommand}");
         }
 

@@ -38,7 +38,7 @@ internal static class RestoreInPlace
             run.Screen.Line($"To withdraw the restore before the restored cluster serves, run {withdrawal}");
         JsonNode restore = await run.Change.FollowRestoreAsync(entity, HasEnded);
         if (restore.Text(RestoreField.Phase) != nameof(RestorePhase.Done))
-            throw new PluginException(restore.Text(RestoreField.Message));
+            throw new PluginException(run.Kubectl.WithScope(restore.Text(RestoreField.Message)));
         run.Screen.Line(restore.Text(RestoreField.Message), Tone.Strong);
     }
 
@@ -72,7 +72,7 @@ internal static class RestoreInPlace
         {
             restore = await change.FollowRestoreAsync(entity, each => HasEnded(each) || IsAwaitingConfirmation(each));
             if (HasEnded(restore))
-                throw new PluginException(restore.Text(RestoreField.Message));
+                throw new PluginException(change.Kubectl.WithScope(restore.Text(RestoreField.Message)));
             if (newRevision is not null && (long?)restore.At(RestoreField.BasisNewRevision) != newRevision)
             {
                 throw new PluginException(

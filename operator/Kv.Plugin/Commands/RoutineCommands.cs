@@ -101,7 +101,7 @@ internal static class RoutineCommands
         if (await run.Change.ReadUnpausedAsync() is { IsOutOfService: true } idle)
         {
             throw new PluginException(
-                $"{run.Name} does not serve, so it was not restarted. {idle.Status.Text(StatusField.Message)}");
+                $"{run.Name} does not serve, so it was not restarted. {idle.Message}");
         }
 
         await run.Change.PatchAsync(JsonPaths.Nest(
@@ -111,9 +111,9 @@ internal static class RoutineCommands
             each.IsObserved && (each.Says(ConditionTypes.Ready) || each.IsAsleep || each.Says(ConditionTypes.Stalled) ||
                 each.Condition(ConditionTypes.Degraded).Text("reason") == Reasons.RolloutStalled));
         if (!cluster.Says(ConditionTypes.Ready) && !cluster.IsAsleep)
-            throw new PluginException(cluster.Status.Text(StatusField.Message));
+            throw new PluginException(cluster.Message);
         bool isDone = cluster.Says(ConditionTypes.MembersUpdated) && !cluster.IsAsleep;
-        run.Screen.Line(isDone ? "All members have restarted." : cluster.Status.Text(StatusField.Message), Tone.Good);
+        run.Screen.Line(isDone ? "All members have restarted." : cluster.Message, Tone.Good);
         return 0;
     }
 
@@ -135,7 +135,7 @@ internal static class RoutineCommands
         if (!cluster.IsAsleep)
         {
             throw new PluginException(
-                $"{run.Name} has not hibernated. {cluster.Status.Text(StatusField.Message)} To withdraw the request, " +
+                $"{run.Name} has not hibernated. {cluster.Message} To withdraw the request, " +
                 $"run {cluster.WakeCommand}");
         }
 
@@ -165,7 +165,7 @@ internal static class RoutineCommands
         if (woken.IsUp)
             run.Screen.Line($"{run.Name} is ready.", Tone.Good);
         else
-            run.Screen.Line(woken.Status.Text(StatusField.Message), Tone.Warning);
+            run.Screen.Line(woken.Message, Tone.Warning);
         return 0;
     }
 }

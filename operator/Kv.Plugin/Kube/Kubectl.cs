@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 
 namespace Kv.Plugin.Kube;
 
@@ -10,7 +11,7 @@ namespace Kv.Plugin.Kube;
 /// user's own kubectl commands.</summary>
 /// <param name="Flags">The global kubectl flags that select the kubeconfig, the context and the user.</param>
 /// <param name="Namespace">The namespace of the calls. If it is null, they use the context's namespace.</param>
-internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationToken Interrupted)
+internal sealed partial record Kubectl(string[] Flags, string? Namespace, CancellationToken Interrupted)
 {
     /// <summary>The flag that gives our writes their own field manager. kubectl's default is not safe, because Flux
     /// removes the fields of every manager whose name begins with "kubectl", even if Git never sets those
@@ -36,6 +37,11 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
     /// kubectl also uses only the last one.</summary>
     public IEnumerable<string> QuotedFlags =>
         Flags.GroupBy(flag => flag.Split('=')[0]).Select(repeated => Quote(repeated.Last()));
+
+    /// <summary>Adds the user's flags to the commands in a text from the operator, which knows only the namespace. A
+    /// command that already names a site stays as it is.</summary>
+    public string WithScope(string text) =>
+        NamespaceFlag().Replace(text, flag => string.Join(' ', [flag.Value, .. QuotedFlags]));
 
     public Process Start(params string[] arguments)
     {
@@ -204,4 +210,7 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
     // Removes the log lines that kubectl prints for each retry before its final error message.
     private static string WithoutRetries(string error) => string.Join('\n', error.Trim().Split('\n')
         .Where(line => line is not ['E', >= '0' and <= '9', ..]).DefaultIfEmpty(error.Trim()));
+
+    [GeneratedRegex("(?<=kubectl .* )-n (?>[a-z0-9-]+)(?! '?--(context|kubeconfig|as)=)")]
+    private static partial Regex NamespaceFlag();
 }

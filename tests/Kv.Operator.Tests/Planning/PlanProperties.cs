@@ -110,6 +110,7 @@ public sealed class PlanProperties
         Desired = new DesiredCluster
         {
             Name = "demo",
+            Namespace = "default",
             Template = "t0",
             Replicas = random.Next(1, 6),
             VolumeBytes = 1,

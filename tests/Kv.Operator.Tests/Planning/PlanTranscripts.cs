@@ -28,7 +28,7 @@ public sealed class PlanTranscripts
     private readonly List<ObservedVolume> _volumes = [];
     private readonly List<MemberEntry> _entries = [];
     private readonly List<ObservedMemberStatus> _answers = [];
-    private DesiredCluster _desired = new() { Name = "demo", Template = "new" };
+    private DesiredCluster _desired = new() { Name = "demo", Namespace = "default", Template = "new" };
     private ObservedCluster _observed = new() { Now = Now, Record = new ClusterRecord() };
     private bool _isListKnown = true;
     private ulong _leader;
@@ -71,6 +71,7 @@ public sealed class PlanTranscripts
         _desired = new DesiredCluster
         {
             Name = "demo",
+            Namespace = "default",
             Template = "new",
             Replicas = (int)command.Number("replicas", 3),
             IsPaused = command.Has("paused"),

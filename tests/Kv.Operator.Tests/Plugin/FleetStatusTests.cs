@@ -61,6 +61,20 @@ public sealed class FleetStatusTests : IDisposable
     }
 
     [Fact]
+    public async Task The_other_problems_of_a_cluster_are_named()
+    {
+        JsonNode[] fleet = Healthy(1);
+        Report(fleet[0], "Now", "QuorumLost", "The cluster has lost its quorum.");
+        fleet[0].SetAt("status.observedAt", DateTime.UtcNow.AddHours(-1));
+        Serve(fleet);
+
+        (_, string output, _) = await _kubectl.RunPluginAsync("status -A");
+
+        Assert.Matches(@"(?s) \+1 .*It also has: \w+\. To see them, run kubectl kv status kv0 -n team0
+", output);
+    }
+
+    [Fact]
     public async Task A_more_urgent_problem_comes_first_whatever_the_names()
     {
         JsonNode[] fleet = Healthy(3);

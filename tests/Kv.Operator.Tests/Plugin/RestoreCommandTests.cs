@@ -46,6 +46,25 @@ public sealed class RestoreCommandTests
     }
 
     [Theory]
+    [InlineData("startedAt")]
+    [InlineData("endedAt")]
+    public async Task A_command_in_the_operators_message_gets_the_users_context(string field)
+    {
+        using var kubectl = new ScriptedKubectl("""
+            case "$*" in
+            *create*) echo '{"metadata":{"name":"r"}}';;
+            *kvrestores*) cat restore; sed -i 's/startedAt/endedAt/; s/Run [^"]*/Ended./' restore;;
+            */demo*) echo '{"metadata":{"name":"demo"},"spec":{"archive":{"destination":{}}},"status":{}}';;
+            esac
+            """);
+        kubectl.Write("restore", $$"""{"status":{"{{field}}":"now","message":"Run kubectl delete kvr a -n b."} }""");
+
+        (_, string output, string error) = await kubectl.RunPluginAsync("restore demo --to=latest --context=west");
+
+        Assert.Contains("kubectl delete kvr a -n b --context=west.", output + error, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData(8L, "revisions 8 to 8\n")]
     [InlineData(null, "no moment\n")]
     public void A_restorable_range_without_a_first_second_shows_no_times(long? first, string expected)

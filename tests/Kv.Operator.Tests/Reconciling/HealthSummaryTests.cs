@@ -20,6 +20,7 @@ public sealed class HealthSummaryTests : IDisposable
 
     [Theory]
     [InlineData("BackupReady False TooOld", 0, "Today BackupMissing")]
+    [InlineData("BackupReady False InvalidSchedule", 0, "Today InvalidSchedule")]
     [InlineData("BackupReady False NoneYet", 999, "None")]
     [InlineData("BackupReady Unknown Suspended", 999, "None")]
     [InlineData("BackupReady Unknown SettingsChanged", 60, "None")]

@@ -355,7 +355,8 @@ internal sealed partial class UserSecret(
             throw new UserProblemException(
                 "NotAllowed",
                 $"The namespace {target} must exist and accept the Secret: " +
-                $"kubectl annotate namespace {target} {Names.SecretsFrom}={layout.Namespace} --field-manager=kv-admin");
+                $"kubectl annotate namespace {target} {Names.SecretsFrom}={layout.Namespace} " +
+                $"--field-manager=kv-admin -n {target}");
         }
 
         // An owner reference cannot cross namespaces, so a finalizer deletes the Secret.

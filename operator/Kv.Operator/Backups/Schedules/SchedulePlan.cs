@@ -29,7 +29,6 @@ internal sealed record SchedulePlan(
 {
     public const string ConditionType = DestinationConditions.BackupReady;
 
-    private const string InvalidSchedule = nameof(InvalidSchedule);
 
     private static readonly TimeSpan BetweenRunsMin = TimeSpan.FromMinutes(1);
 
@@ -48,7 +47,7 @@ internal sealed record SchedulePlan(
         (CronSchedule? cron, string? problem) = ChooseSchedule(spec, status);
         if (cron is null)
         {
-            var invalid = Assessment.False(InvalidSchedule, problem!);
+            var invalid = Assessment.False(Reasons.InvalidSchedule, problem!);
             return new SchedulePlan(status, invalid, condition.ToCondition(invalid), [], [], Due: null);
         }
 
@@ -84,7 +83,7 @@ internal sealed record SchedulePlan(
         DateTimeOffset? staleAt = StaleAt(cron, newest ?? new[] { status.Since, status.RestoredAt }.Max()!.Value);
         Assessment backup = condition.Assess(snapshots, status, staleAt);
         if (problem is not null)
-            backup = Assessment.False(InvalidSchedule, $"{problem} {backup.Message}");
+            backup = Assessment.False(Reasons.InvalidSchedule, $"{problem} {backup.Message}");
 
         // Select the snapshots to delete.
         IEnumerable<V1KvSnapshot> misplaced = snapshots.Where(each =>

@@ -12,6 +12,11 @@ public sealed record DesiredCluster
 {
     public required string Name { get; init; }
 
+    public required string Namespace { get; init; }
+
+    /// <summary>The arguments that name the cluster in a suggested command, such as <c>demo -n shop</c>.</summary>
+    public string Arguments => $"{Name} -n {Namespace}";
+
     public int Replicas { get; init; } = 3;
 
     /// <summary>The hash of the desired pod, excluding per-member values. A pod with a different hash is outdated.

@@ -33,8 +33,8 @@ public static class SourceRules
         return context.Desired.Seal is { } seal
             ? new ClusterAction.Blocked(
                 BlockReason.Sealed,
-                $"The cluster has the seal {seal}, and accepts no changes. Finish the switchover, or call it off " +
-                "with kubectl kv switchover --call-off.")
+                $"The cluster has the seal {seal}, and accepts no changes. Run the plugin's switchover again to " +
+                "finish it, or with --call-off to call it off.")
             : null;
     }
 

@@ -19,6 +19,7 @@ public static class DesiredStateReader
         var desired = new DesiredCluster
         {
             Name = layout.Name,
+            Namespace = layout.Namespace,
             Replicas = spec.Replicas,
             Problem = SpecValidation.FindProblem(layout),
             Template = "",

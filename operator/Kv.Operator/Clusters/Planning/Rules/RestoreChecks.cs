@@ -137,7 +137,8 @@ public static class RestoreChecks
         {
             null => "is not a member",
             { HasData: false } => "has lost its volume or never had data",
-            { Pod.HasDamagedFiles: true } => "has damaged files, which only kubectl kv accept can keep",
+            { Pod.HasDamagedFiles: true } =>
+                $"has damaged files, which only kubectl kv accept {context.Desired.Arguments} {name} can keep",
             _ => "never became a voter",
         };
         return $"{name} cannot be the survivor: it {why}. {choice}";
@@ -147,9 +148,9 @@ public static class RestoreChecks
     /// rebuilt. Damaged data is still data, and may be the only copy, so the message never says that damaged data is
     /// gone.</summary>
     public static string WhyNoSurvivor(PlanContext context) =>
-        context.Members.Any(member => member is { HasData: true, Pod.HasDamagedFiles: true })
-            ? "Each voter with data has damaged files. Restore a backup. " +
-              "If you have no backup, run kubectl kv accept to keep the damaged data."
+        context.Members.FirstOrDefault(member => member is { HasData: true, Pod.HasDamagedFiles: true }) is { } damaged
+            ? "Each voter with data has damaged files. Restore a backup. If you have no backup, keep one member's " +
+              $"damaged data. For {damaged.Name}, run kubectl kv accept {context.Desired.Arguments} {damaged.Name}."
             : "No voter still has its data, so recover from a snapshot or the archive.";
 
     /// <summary>Returns the volume that holds the data from which the recovery starts the new cluster, or null if that

@@ -18,9 +18,10 @@ public static class TemplateRules
         string? fields = context.Members.Select(member => context.Rollout.WayBackOf(member)?.Changes)
             .FirstOrDefault(each => each is { Length: > 0 });
         string where = failed.Member.Length == 0 ? "in a check" : $"on {failed.Member}";
+        string restart = $"kubectl kv restart {context.Desired.Arguments}";
         string retry = context.Rollout.NeedsPerson
-            ? "To try it again, run kubectl kv restart."
-            : "A Job checks it again later. To try the change again now, run kubectl kv restart.";
+            ? $"To try it again, run {restart}."
+            : $"A Job checks it again later. To try the change again now, run {restart}.";
         return new ClusterAction.Blocked(
             BlockReason.RolloutStalled,
             $"The change of {fields ?? "the spec"} failed {where}: {failed.Error.TrimEnd('.')}. Each member keeps " +
