@@ -143,6 +143,8 @@ public sealed class PastTests
     [InlineData("{}", "copies", true)]
     [InlineData(SimulatedFolders.WithEarlierLife, "bucket", false)]
     [InlineData("""{"earlierLife":{"timeline":3},"until":"2025-12-30T12:00:00Z"}""", "bucket", true)]
+    [InlineData("""{"earlierLife":{"timeline":3},"until":"2025-12-30T12:00:00Z","wasRestored":true}""", "bucket", true)]
+    [InlineData("""{"earlierLife":{"timeline":3},"until":"2025-12-30T12:00:00Z","wasRestored":true}""", "copies", true)]
     public async Task A_snapshot_is_offered_if_it_has_the_newest_write(string archive, string bucket, bool isOffered)
     {
         using Harness world = await WaitingAsync(archive, world =>

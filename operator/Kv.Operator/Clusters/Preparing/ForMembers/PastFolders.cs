@@ -35,8 +35,8 @@ internal sealed class PastFolders
     /// because the field often stays in the manifest after the cluster has formed.</summary>
     private readonly bool _isImport;
 
-    /// <summary>The cluster's own backup that spec.bootstrap names, unless a person has confirmed it; otherwise null.
-    /// </summary>
+    /// <summary>The cluster's own backup that spec.bootstrap names. Null if it names none, if a person has confirmed
+    /// it, or if no folder can have a newer one.</summary>
     private readonly RestoreSource? _own;
 
     /// <param name="source">The backup that spec.bootstrap names; null if there is none, or it is not found.</param>
@@ -48,14 +48,14 @@ internal sealed class PastFolders
         bool isWanted = isCopy || spec.Storage.ResumeFrom == "None";
         (_layout, _isImport) = (layout, source is not null && !isOwn && !isWanted);
         _isChosen = isWanted || (spec.Bootstrap is not null && !_isImport);
-        _own = isOwn && !isWanted ? source : null;
+        _own = isOwn && !isWanted && !IsAlwaysNewest(layout, source!) ? source : null;
 
         // A chosen import may be the data of the site which has written the mark, so the mark does not concern it.
         bool readsArchive = spec.Bootstrap is null || isOwn || _isImport;
         List<PastFolder> all = [];
         if (readsArchive && layout.ArchiveDestination is { } archive)
             all.Add(new(new BackupFolder(layout, archive) { ServiceAccountName = spec.Archive!.ServiceAccountName }));
-        bool readsSnapshots = !_isChosen || (_own is { IsFolder: false, Archive: null } && all.Count == 0);
+        bool readsSnapshots = !_isChosen || _own is { Archive: null };
         SnapshotDestination?[] ofSnapshots =
             readsSnapshots ? [spec.Snapshots?.Destination, spec.Snapshots?.CopyTo] : [];
         all.AddRange(ofSnapshots.OfType<SnapshotDestination>()
@@ -86,7 +86,7 @@ internal sealed class PastFolders
         if (_isChosen)
         {
             past = past with { IsPending = isPending && !isLate };
-            return MayBeLeftOver(archive, snapshot?.Result) ? past with { Backup = backup, IsImport = true } : past;
+            return MayBeLeftOver(archive, snapshot) ? past with { Backup = backup, IsImport = true } : past;
         }
 
         // A folder that cannot be read does not hide what the others hold, but it may have later writes.
@@ -102,31 +102,49 @@ internal sealed class PastFolders
         };
     }
 
+    private static bool IsAlwaysNewest(ClusterLayout layout, RestoreSource source) => source switch
+    {
+        { Archive: { } moment } => moment == new ArchiveTarget(),
+        _ => source.IsFolder && layout.ArchiveDestination is null,
+    };
+
     /// <summary>Whether spec.bootstrap names an older backup than the newest, and may have stayed in the manifest since
     /// an earlier restore. An archive shows whether there was such a restore, but snapshots do not.</summary>
-    private bool MayBeLeftOver(ArchiveResult? archive, SnapshotResult? newest)
+    private bool MayBeLeftOver(ArchiveResult? archive, (PastFolder Folder, SnapshotResult Result)? snapshot)
     {
         if (_own is null)
             return false;
+        if (snapshot is var (folder, newest) && Leads(newest, archive) && NamesNewestIn(folder, newest, _own))
+            return false;
         if (archive is not { EarlierLife: { } life })
-            return newest is not null && Path.GetFileName(newest.Location) != Path.GetFileName(_own.Url);
+            return snapshot is not null;
         ArchiveTarget[] newestWrite = [new(), new() { Timeline = $"{life.Timeline}" }];
         return archive.WasRestored == true && !newestWrite.Contains(_own.Archive);
     }
+
+    private bool NamesNewestIn(PastFolder folder, SnapshotResult newest, RestoreSource source) => source.IsFolder
+        ? source.ClusterId is null && IsIn(folder.Folder.Destination, _layout, source)
+        : Path.GetFileName(newest.Location) == Path.GetFileName(source.Url);
+
+    /// <summary>Whether the snapshot has later writes than the archive.</summary>
+    private static bool Leads(SnapshotResult snapshot, ArchiveResult? archive) =>
+        archive?.EarlierLife is null || snapshot.Time > archive.Until + SnapshotLead;
 
     private static bool IsInOwnFolder(ClusterLayout layout, RestoreSource source)
     {
         SnapshotDestination?[] destinations =
             [layout.ArchiveDestination, layout.Spec.Snapshots?.Destination, layout.Spec.Snapshots?.CopyTo];
-        return destinations.OfType<SnapshotDestination>().Any(own =>
-        {
-            var access = StoreAccess.Of(own);
-            string key = source.Archive is null
-                ? SnapshotStorage.FolderKeyOf(new NewestSnapshot { Destination = own }, layout)
-                : SnapshotStorage.ArchiveKeyOf(own, layout.Namespace, layout.Name);
-            return access.Claim == source.Access.Claim &&
-                source.Url.StartsWith(VolumePreparation.UrlOf(access, key), StringComparison.Ordinal);
-        });
+        return destinations.OfType<SnapshotDestination>().Any(own => IsIn(own, layout, source));
+    }
+
+    private static bool IsIn(SnapshotDestination own, ClusterLayout layout, RestoreSource source)
+    {
+        var access = StoreAccess.Of(own);
+        string key = source.Archive is null
+            ? SnapshotStorage.FolderKeyOf(new NewestSnapshot { Destination = own }, layout)
+            : SnapshotStorage.ArchiveKeyOf(own, layout.Namespace, layout.Name);
+        return access.Claim == source.Access.Claim &&
+            source.Url.StartsWith(VolumePreparation.UrlOf(access, key), StringComparison.Ordinal);
     }
 
     private static string? FailureOf((PastFolder Folder, FolderOutcome? Outcome) read)
@@ -157,7 +175,7 @@ internal sealed class PastFolders
 
     private EarlierBackup? NewestOf(ArchiveResult? archive, (PastFolder Folder, SnapshotResult Result)? snapshot)
     {
-        if (archive is { EarlierLife: { } life } && !(snapshot?.Result.Time > archive.Until + SnapshotLead))
+        if (archive is { EarlierLife: { } life } && (snapshot is null || !Leads(snapshot.Value.Result, archive)))
         {
             return new EarlierBackup(
                 $"its archive ends with revision {life.UntilRevision} at {life.Until:u}",
