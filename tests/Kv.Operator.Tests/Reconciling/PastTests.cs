@@ -226,6 +226,39 @@ public sealed class PastTests
     }
 
     [Theory]
+    [InlineData(true, "are still being read")]
+    [InlineData(false, "cannot be read: access denied")]
+    public async Task An_old_moment_of_the_own_archive_waits_while_the_archive_is_unread(bool isSlow, string cause)
+    {
+        using Harness world = await WaitingAsync("access denied", world =>
+        {
+            world.Folders.AreSlow = isSlow;
+            world.Change(cluster => cluster.Spec.Bootstrap = FromOldMoment());
+        });
+        MustWait(world, "BackupsUnreadable", cause);
+        MustWait(world, "BackupsUnreadable", "To start from spec.bootstrap");
+
+        Patch(world, world.Cluster!.Status.Message!.Split('\'')[^2]);
+        await world.RunAsync(minutes: 2);
+
+        Assert.True(world.Members.Serves());
+    }
+
+    [Fact]
+    public async Task The_newest_archived_write_does_not_wait_long_for_the_archive()
+    {
+        using Harness world = await WaitingAsync("{}", world =>
+        {
+            world.Folders.AreSlow = true;
+            world.Change(cluster => cluster.Spec.Bootstrap = FromArchiveOf("demo"));
+        });
+
+        await world.RunAsync(minutes: 2);
+
+        Assert.True(world.Members.Serves());
+    }
+
+    [Theory]
     [InlineData("daily.db", false)]
     [InlineData("last-year.db", true)]
     public async Task An_own_snapshot_waits_if_a_newer_one_exists(string file, bool waits)
@@ -428,6 +461,13 @@ public sealed class PastTests
     {
         FromSnapshot = new() { Archive = new() { Destination = SnapshotHarness.ToS3(), Cluster = cluster } },
     };
+
+    private static BootstrapSpec FromOldMoment()
+    {
+        BootstrapSpec bootstrap = FromArchiveOf("demo");
+        bootstrap.FromSnapshot!.Archive!.Time = "2025-12-01T00:00:00Z";
+        return bootstrap;
+    }
 
     private static void AddSnapshots(Harness world) => world.Change(cluster =>
     {

@@ -28,7 +28,7 @@ internal sealed class PastFolders
     private readonly ClusterLayout _layout;
 
     /// <summary>Whether a person has chosen the cluster's data, so that an unreadable folder does not hold the
-    /// cluster back.</summary>
+    /// cluster back, unless it may have newer writes than <see cref="_own"/>.</summary>
     private readonly bool _isChosen;
 
     /// <summary>Whether spec.bootstrap names data from elsewhere. That is no choice against the cluster's own backups,
@@ -77,20 +77,22 @@ internal sealed class PastFolders
             : null;
         bool isPending = folders.Any(each => each.Outcome?.Output is null && FailureOf(each) is null);
         (PastFolder Folder, SnapshotResult Result)? snapshot = NewestSnapshotIn(folders);
-        EarlierBackup? backup = NewestOf(archive, snapshot);
         var past = new ObservedPast
         {
             Mark = mark,
             StartCommand = Patch("merge", """{"spec":{"storage":{"resumeFrom":"None"}}}"""),
         };
-        if (_isChosen)
-        {
-            past = past with { IsPending = isPending && !isLate };
-            return MayBeLeftOver(archive, snapshot) ? past with { Backup = backup, IsImport = true } : past;
-        }
+        if (_isChosen && _own is null)
+            return past with { IsPending = isPending && !isLate };
+
+        // A person who has named a backup may be waiting for it, so a slow Job must not hide the command to go on.
+        string? failure = folders.Select(FailureOf).FirstOrDefault(each => each is not null);
+        if (_own is not null && isPending && isLate)
+            (isPending, failure) = (false, failure ?? "The backup folders are still being read.");
 
         // A folder that cannot be read does not hide what the others hold, but it may have later writes.
-        string? failure = folders.Select(FailureOf).FirstOrDefault(each => each is not null);
+        bool offersBackup = _own is null || MayBeLeftOver(_own, archive, snapshot);
+        EarlierBackup? backup = offersBackup ? NewestOf(archive, snapshot) : null;
         if (backup is not null && failure is not null)
             backup = backup with { Description = $"{backup.Description}. {failure.TrimEnd('.')}" };
         return past with
@@ -98,7 +100,7 @@ internal sealed class PastFolders
             IsPending = isPending,
             Failure = backup is null ? failure : null,
             Backup = backup,
-            IsImport = _isImport,
+            IsImport = _isImport || _own is not null,
         };
     }
 
@@ -110,16 +112,15 @@ internal sealed class PastFolders
 
     /// <summary>Whether spec.bootstrap names an older backup than the newest, and may have stayed in the manifest since
     /// an earlier restore. An archive shows whether there was such a restore, but snapshots do not.</summary>
-    private bool MayBeLeftOver(ArchiveResult? archive, (PastFolder Folder, SnapshotResult Result)? snapshot)
+    private bool MayBeLeftOver(
+        RestoreSource own, ArchiveResult? archive, (PastFolder Folder, SnapshotResult Result)? snapshot)
     {
-        if (_own is null)
-            return false;
-        if (snapshot is var (folder, newest) && Leads(newest, archive) && NamesNewestIn(folder, newest, _own))
+        if (snapshot is var (folder, newest) && Leads(newest, archive) && NamesNewestIn(folder, newest, own))
             return false;
         if (archive is not { EarlierLife: { } life })
             return snapshot is not null;
         ArchiveTarget[] newestWrite = [new(), new() { Timeline = $"{life.Timeline}" }];
-        return archive.WasRestored == true && !newestWrite.Contains(_own.Archive);
+        return archive.WasRestored == true && !newestWrite.Contains(own.Archive);
     }
 
     private bool NamesNewestIn(PastFolder folder, SnapshotResult newest, RestoreSource source) => source.IsFolder
