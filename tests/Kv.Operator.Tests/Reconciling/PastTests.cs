@@ -258,6 +258,19 @@ public sealed class PastTests
         Assert.True(world.Members.Serves());
     }
 
+    [Fact]
+    public async Task The_end_of_an_earlier_version_of_the_bucket_is_not_the_newest_write()
+    {
+        BootstrapSpec bootstrap = FromArchiveOf("demo");
+        bootstrap.FromSnapshot!.BucketAsOf = "2025-12-01T00:00:00Z";
+
+        using Harness world = await WaitingAsync(
+            """{"earlierLife":{"timeline":3},"wasRestored":true}""",
+            world => world.Change(cluster => cluster.Spec.Bootstrap = bootstrap));
+
+        MustWait(world, "EarlierLife", "--to latest --timeline 3");
+    }
+
     [Theory]
     [InlineData("daily.db", false)]
     [InlineData("last-year.db", true)]

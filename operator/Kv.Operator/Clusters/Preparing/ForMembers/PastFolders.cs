@@ -106,6 +106,7 @@ internal sealed class PastFolders
 
     private static bool IsAlwaysNewest(ClusterLayout layout, RestoreSource source) => source switch
     {
+        { BucketAsOf: not null } => false,
         { Archive: { } moment } => moment == new ArchiveTarget(),
         _ => source.IsFolder && layout.ArchiveDestination is null,
     };
@@ -120,11 +121,12 @@ internal sealed class PastFolders
         if (archive is not { EarlierLife: { } life })
             return snapshot is not null;
         ArchiveTarget[] newestWrite = [new(), new() { Timeline = $"{life.Timeline}" }];
-        return archive.WasRestored == true && !newestWrite.Contains(own.Archive);
+        bool isNewest = own.BucketAsOf is null && newestWrite.Contains(own.Archive);
+        return archive.WasRestored == true && !isNewest;
     }
 
     private bool NamesNewestIn(PastFolder folder, SnapshotResult newest, RestoreSource source) => source.IsFolder
-        ? source.ClusterId is null && IsIn(folder.Folder.Destination, _layout, source)
+        ? source is { ClusterId: null, BucketAsOf: null } && IsIn(folder.Folder.Destination, _layout, source)
         : Path.GetFileName(newest.Location) == Path.GetFileName(source.Url);
 
     /// <summary>Whether the snapshot has later writes than the archive.</summary>
