@@ -271,6 +271,17 @@ public sealed class PastTests
         MustWait(world, "EarlierLife", "--to latest --timeline 3");
     }
 
+    [Fact]
+    public async Task A_replaced_site_is_not_offered_a_start_from_its_own_archive()
+    {
+        using Harness world = await WaitingAsync(
+            """{"earlierLife":{"timeline":3},"wasRestored":true,"replaced":true,"replacedBy":"b0b"}""",
+            world => world.Change(cluster => cluster.Spec.Bootstrap = FromOldMoment()));
+
+        MustWait(world, "EarlierLife", "a standby has replaced");
+        Assert.DoesNotContain("To start", world.Cluster!.Status.Message, Ordinal);
+    }
+
     [Theory]
     [InlineData("daily.db", false)]
     [InlineData("last-year.db", true)]

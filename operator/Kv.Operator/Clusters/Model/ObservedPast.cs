@@ -21,6 +21,10 @@ public sealed record ObservedPast
     public EarlierMark? Mark { get; init; }
 
     /// <summary>Whether the cluster would start from the backup in spec.bootstrap, and not empty.</summary>
+    public bool HasBootstrap { get; init; }
+
+    /// <summary>Whether that backup is outside the cluster's own folders. Only such data can start beside a mark.
+    /// </summary>
     public bool IsImport { get; init; }
 
     /// <summary>The command with which a person lets the cluster start without the earlier cluster's data.</summary>

@@ -51,7 +51,7 @@ internal static class PastRules
         (past.IsImport ? $"\n{DescribeStart(past, "anyway")}" : "");
 
     private static string DescribeStart(ObservedPast past, string how) =>
-        $"To start {(past.IsImport ? "from spec.bootstrap" : "empty")} {how}, run:\n{past.StartCommand}";
+        $"To start {(past.HasBootstrap ? "from spec.bootstrap" : "empty")} {how}, run:\n{past.StartCommand}";
 
     private static string Describe(EarlierBackup backup, ObservedPast past)
     {

@@ -100,7 +100,8 @@ internal sealed class PastFolders
             IsPending = isPending,
             Failure = backup is null ? failure : null,
             Backup = backup,
-            IsImport = _isImport || _own is not null,
+            HasBootstrap = _isImport || _own is not null,
+            IsImport = _isImport,
         };
     }
 
