@@ -220,8 +220,16 @@ public sealed class DataHistory(ArchiveContents contents)
             return link.Kind == LinkKind.Empty ? [] : [linked];
 
         // A cluster has no parent if it was installed again, if its owner has changed, or if retention has deleted the
-        // parent. Wherever its data is from, it has taken the place of the cluster that wrote here before.
-        return [parent ?? LastBefore(timeline.Number), linked];
+        // parent. It has then taken the place of the cluster that wrote here before.
+        TimelineRecord? previous = parent ?? LastBefore(timeline.Number);
+        if (parent is not null || previous is null || !(contents.MarkTimeOf(previous.ClusterId) < timeline.Began))
+            return [previous, linked];
+
+        // That cluster had already been replaced, and its mark may be out of date. Imported data may be that of its
+        // successor, and a deleted parent may have been promoted back under a release that recorded no link.
+        bool isImport =
+            link.Kind == LinkKind.Restore && linked is null && !RestoredIdsOf(previous).Contains(link.ClusterId);
+        return isImport || timeline.Parent is not null ? [linked] : [previous, linked];
     }
 
     private TimelineRecord? LastBefore(int number)
