@@ -62,7 +62,9 @@ internal sealed class LostWritesCommand(JobCommand job, ArchiveSource source, Fu
             windows is [.., var last] ? DescribeEnd(last) : "The archive no longer has the log of that cluster.");
         bool hasRestored = await NoteRestoresAsync(archive, clusterId);
         int exit = await report.PrintAsync(table => print(parsed, table));
-        if (history.Changes.Count == 0 && !hasRestored && windows.Length > 0)
+        if (windows.Length == 0)
+            throw new CommandFailedException($"the writes of the cluster {clusterId} cannot be listed without its log");
+        if (history.Changes.Count == 0 && !hasRestored)
         {
             await job.Error.WriteLineAsync(
                 SealOf(windows[^1]) is null ? "No writes are missing up to that moment." : "No writes are missing.");

@@ -57,9 +57,11 @@ public sealed class DataLinkCommandTests : IDisposable
         Assert.True(Json(await ArchiveAsync(mark)).GetProperty("stops").GetBoolean());
         Assert.True(File.Exists(_folder[$"east/replaced/{secondId}"]));
         await later.UntilAsync(status => (string?)status["replacedBy"] == "b0b");
-        string notes = (await ArchiveAsync(["lost-writes", .. read])).MustSucceed().Errors;
-        Assert.Contains($"To list them, pass --cluster-id={secondId} ", notes, StringComparison.Ordinal);
-        Assert.Equal(isExpired, notes.Contains("no longer has the log", StringComparison.Ordinal));
+        ProgramRun lost = await ArchiveAsync(["lost-writes", .. read, "--write-out=table"]);
+        Assert.Contains($"To list them, pass --cluster-id={secondId} ", lost.Errors, StringComparison.Ordinal);
+        Assert.Equal(isExpired, lost.Errors.Contains("no longer has the log", StringComparison.Ordinal));
+        Assert.Equal(isExpired ? 1 : 0, lost.ExitCode);
+        Assert.StartsWith("┌", lost.Output, StringComparison.Ordinal); // The plugin shows notes only beside a list.
     }
 
     [Fact]

@@ -175,6 +175,18 @@ public sealed class EarlierArchiveTests : IDisposable
     }
 
     [Fact]
+    public async Task Lost_writes_that_cannot_be_listed_fail_and_lead_on_to_the_later_lives()
+    {
+        const string Advice = "To list them, pass --cluster-id=a2 --after-revision=7.";
+        Finish(1, $"{Advice}\n[]\nError: the writes of the cluster a cannot be listed without its log");
+
+        (int code, _, string error) = await _kubectl.RunPluginAsync("lost-writes west -o json");
+
+        Assert.Equal(1, code);
+        Assert.Contains(Advice, error, Ordinal);
+    }
+
+    [Fact]
     public async Task The_lost_writes_have_flags_of_the_plugin()
     {
         const string Row = "│ /--to-revision=1 │ --timeline=1 --to-revision=10 │";
