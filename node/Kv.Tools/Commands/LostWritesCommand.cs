@@ -86,13 +86,18 @@ internal sealed class LostWritesCommand(JobCommand job, ArchiveSource source, Fu
                 $"{folder.Url} holds no {(named is null ? "archive" : $"timeline of the cluster {named}")}");
         }
 
+        List<ReplacementMark> marks = [];
         foreach (string clusterId in newestFirst)
+            marks.AddRange((await ReplacementMark.ReadAsync(folder, clusterId, token)).Reverse());
+
+        // A promotion also marks the source's later life, which does not continue the revisions that the standby had.
+        bool IsOfLaterLife(ReplacementMark mark) => marks.Where(other => other.ClusterId != mark.ClusterId)
+            .SelectMany(other => archive.History.LaterLivesOf(other.ClusterId))
+            .Any(later => later.ClusterId == mark.ClusterId);
+        foreach (ReplacementMark mark in marks.Where(each => each.Revision is not null || !IsOfLaterLife(each)))
         {
-            foreach (ReplacementMark mark in (await ReplacementMark.ReadAsync(folder, clusterId, token)).Reverse())
-            {
-                if ((after ?? mark.Revision) is { } revision)
-                    return (clusterId, revision);
-            }
+            if ((after ?? mark.Revision) is { } revision)
+                return (mark.ClusterId, revision);
         }
 
         return after is { } given

@@ -62,6 +62,9 @@ public sealed class DataLinkCommandTests : IDisposable
         Assert.Equal(isExpired, lost.Errors.Contains("no longer has the log", StringComparison.Ordinal));
         Assert.Equal(isExpired ? 1 : 0, lost.ExitCode);
         Assert.StartsWith("┌", lost.Output, StringComparison.Ordinal); // The plugin shows notes only beside a list.
+
+        string notes = (await ArchiveAsync(["lost-writes", .. read, "--after-revision=1"])).Errors;
+        Assert.Contains($"the writes of the cluster {firstId} after revision 1", notes, StringComparison.Ordinal);
     }
 
     [Fact]
