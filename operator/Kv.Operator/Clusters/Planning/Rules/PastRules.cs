@@ -18,8 +18,9 @@ internal static class PastRules
         { IsPending: true } => context.Wait(Folders),
         { Failure: { } failure } past => new ClusterAction.Blocked(
             BlockReason.BackupsUnreadable,
-            $"The cluster does not start, because its backups may have the data of an earlier cluster. {failure} " +
-            $"The operator tries again. {DescribeStart(past, "without knowing")}"),
+            $"The cluster does not start until it has checked its backups for an earlier cluster's data. {failure} " +
+            $"The operator tries again. Skip the check only if you want no such data. " +
+            DescribeStart(past, "without the check")),
         { Backup: { } backup } past => new ClusterAction.Blocked(BlockReason.EarlierLife, Describe(backup, past)),
         _ => null,
     };
