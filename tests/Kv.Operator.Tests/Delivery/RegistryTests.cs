@@ -88,7 +88,7 @@ public sealed class RegistryTests : IDisposable
     [Theory]
     [InlineData("! NODES=arm64", "^install.sh: the cluster has nodes for arm64, but .* only for amd64.*--for-cluster")]
     [InlineData("NODES='amd64 arm64'", "(?s)^install.sh: warning: the cluster has nodes for arm64.*Pushing")]
-    [InlineData("! INSTALLED=10.100.0", "^install.sh: the cluster has the CRDs of release 10.100.0")]
+    [InlineData("! INSTALLED=100.0.0", "^install.sh: the cluster has the CRDs of release 100.0.0")]
     [InlineData("INSTALLED=9.99.0", "^Pushing")]
     [InlineData("INSTALLED=$RELEASE", "^Pushing")]
     [InlineData("INSTALLED=$RELEASE-rc.1", "^Pushing")]

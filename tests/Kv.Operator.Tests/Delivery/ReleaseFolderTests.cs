@@ -73,7 +73,7 @@ public sealed class ReleaseFolderTests(BuiltRelease release) : IClassFixture<Bui
             "! kubectl delete namespace prod 2>&1",
             "./install.sh $REGISTRY --insecure",
             "! ./install.sh $REGISTRY/other --insecure 2>&1",
-            "kubectl label --overwrite crd/kvclusters.kvoperator.io app.kubernetes.io/version=10.100.0",
+            "kubectl label --overwrite crd/kvclusters.kvoperator.io app.kubernetes.io/version=100.0.0",
             "! ./install.sh $REGISTRY --insecure 2>&1",
             "kubectl get -n kv-operator deploy/kv-operator -o 'jsonpath=replicas={.spec.replicas}'",
             "kubectl get -n prod pod/demo-0 -o 'jsonpath= {.spec.containers[0].image}'",
@@ -81,7 +81,7 @@ public sealed class ReleaseFolderTests(BuiltRelease release) : IClassFixture<Bui
 
         Assert.Contains("Production  has every recommended setting", output, Ordinal);
         Assert.Contains("another registry would restart them", output, Ordinal);
-        Assert.Contains("has the CRDs of release 10.100.0", output, Ordinal);
+        Assert.Contains("has the CRDs of release 100.0.0", output, Ordinal);
         Assert.Contains("/config/a\nkept\n", output, Ordinal);
         Assert.Contains($"replicas=1 {RealCluster.Gateway}:5000/kvoperator/kv-node:", output, Ordinal);
         Assert.Contains(".db.zst.age</Key>", await _store.ListAsync(), Ordinal);
