@@ -5,13 +5,16 @@ namespace Kv.Kubernetes;
 /// the limit on API requests. The flag flows with the reconcile's own asynchronous calls.</summary>
 public static class RoutineWork
 {
-    private static readonly AsyncLocal<bool> Mark = new();
+    private static readonly AsyncLocal<SecretReads?> Mark = new();
 
     /// <summary>Whether the calling code runs within a routine reconcile. A reconcile that finds something to repair
     /// sets this to false, so that its further requests are urgent.</summary>
     public static bool IsCurrent
     {
-        get => Mark.Value;
-        set => Mark.Value = value;
+        get => Mark.Value is not null;
+        set => Mark.Value = value ? new SecretReads() : null;
     }
+
+    /// <summary>Null outside a routine reconcile, because urgent work must see every change.</summary>
+    internal static SecretReads? Secrets => Mark.Value;
 }

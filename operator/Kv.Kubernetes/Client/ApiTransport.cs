@@ -55,6 +55,8 @@ internal sealed class ApiTransport(
         Func<HttpResponseMessage, CancellationToken, Task<T>> read,
         CancellationToken cancellationToken)
     {
+        if (request.Method != HttpMethod.Get)
+            RoutineWork.Secrets?.Forget(request.Path);
         for (int attempt = 1; ; attempt++)
         {
             if (!request.IsStream)

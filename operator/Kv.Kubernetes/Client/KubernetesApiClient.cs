@@ -38,10 +38,15 @@ public sealed class KubernetesApiClient : IKubernetesClient
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
         string path = ApiPath.OfObject(EntityKind.Of<TEntity>(), @namespace, name);
+        if (RoutineWork.Secrets?.Find(path, _time.GetUtcNow()) is TEntity known)
+            return known;
         try
         {
             var request = new ApiRequest(HttpMethod.Get, path) { Verb = "get" };
-            return await _transport.SendAsync<TEntity>(request, cancellationToken);
+            TEntity entity = await _transport.SendAsync<TEntity>(request, cancellationToken);
+            if (entity is V1Secret secret)
+                RoutineWork.Secrets?.Keep(path, secret, _time.GetUtcNow());
+            return entity;
         }
         catch (KubernetesException exception) when (exception.IsNotFound)
         {
