@@ -42,27 +42,29 @@ public sealed record UndoOptions(ByteString Prefix, long Revision)
     public bool Writes { get; init; }
 }
 
-/// <summary>Compares a prefix in a replayed store with a running cluster, and writes the old values back.</summary>
+/// <summary>Compares a prefix in a replayed store with a running cluster, and writes the old values back in the order
+/// in which the keys were created. A key often refers to an older one, and a client such as Kubernetes' garbage
+/// collector deletes it if it sees it first.</summary>
 public sealed class PrefixUndo(MvccStore old, MemberSession cluster, UndoOptions options)
 {
     private const int PageKeys = 128;
     private const int PageBytes = 4 << 20;
     private const int WritesMax = 16;
 
-    private static readonly TimeSpan CallLimit = TimeSpan.FromSeconds(30);
-
     private readonly KV.KVClient _kv = new(cluster.Channel);
 
-    /// <param name="report">Gets each key that differs, in order.</param>
+    /// <param name="report">Gets each key that differs. A listing is in the order of the keys.</param>
     public async Task RunAsync(Action<UndoAction, ByteString> report, CancellationToken cancellationToken)
     {
+        var writer = new UndoWriter(cluster, options);
         Queue<(Task<UndoAction> Outcome, ByteString Key)> running = new();
+        IAsyncEnumerable<(KeyValue?, KeyValue?)> changes = CompareAsync(cancellationToken);
         try
         {
-            await foreach ((KeyValue? then, KeyValue? now) in CompareAsync(cancellationToken))
+            await foreach ((KeyValue? then, KeyValue? now) in options.Writes ? InOrderAsync(changes) : changes)
             {
-                running.Enqueue((UndoAsync(then, now, cancellationToken), (then ?? now)!.Key));
-                await ReportAsync(WritesMax - 1);
+                running.Enqueue((writer.UndoAsync(then, now, cancellationToken), (then ?? now)!.Key));
+                await ReportAsync(writer.IsHeldUp ? 0 : WritesMax - 1);
             }
 
             await ReportAsync(0);
@@ -90,6 +92,27 @@ public sealed class PrefixUndo(MvccStore old, MemberSession cluster, UndoOptions
         }
     }
 
+    /// <summary>Returns the keys that did not exist first, because their deletion makes room, and then the others, the
+    /// oldest first. It holds no values meanwhile, because they may not fit in memory.</summary>
+    private async IAsyncEnumerable<(KeyValue? Then, KeyValue? Now)> InOrderAsync(
+        IAsyncEnumerable<(KeyValue? Then, KeyValue? Now)> changes)
+    {
+        List<(long Created, ByteString Key, long? Modified)> puts = [];
+        await foreach ((KeyValue? then, KeyValue? now) in changes)
+        {
+            if (then is null)
+                yield return (then, now);
+            else
+                puts.Add((then.CreateRevision, then.Key, now?.ModRevision));
+        }
+
+        foreach ((_, ByteString key, long? modified) in puts.OrderBy(each => each.Created))
+        {
+            KeyValue? now = modified is { } revision ? new() { Key = key, ModRevision = revision } : null;
+            yield return (ReadOld(new() { Key = key }).Kvs[0], now);
+        }
+    }
+
     private async IAsyncEnumerable<(KeyValue? Then, KeyValue? Now)> CompareAsync(
         [EnumeratorCancellation] CancellationToken token)
     {
@@ -98,7 +121,7 @@ public sealed class PrefixUndo(MvccStore old, MemberSession cluster, UndoOptions
         await using IAsyncEnumerator<KeyValue> live = ReadAsync(request =>
         {
             request.Revision = options.Revision;
-            return cluster.CallAsync(call => _kv.RangeAsync(request, call), CallLimit, token);
+            return cluster.CallAsync(call => _kv.RangeAsync(request, call), UndoWriter.CallLimit, token);
         }).GetAsyncEnumerator(token);
         (bool hasPast, bool hasLive) = (await past.MoveNextAsync(), await live.MoveNextAsync());
         while (hasPast || hasLive)
@@ -139,108 +162,5 @@ public sealed class PrefixUndo(MvccStore old, MemberSession cluster, UndoOptions
         for (int at = 0; at < reply.KeyCount; at++)
             page.Kvs.Add(KeyValue.Parser.ParseFrom(reply.KeyValue(at)));
         return page;
-    }
-
-    private async Task<UndoAction> UndoAsync(KeyValue? then, KeyValue? now, CancellationToken token)
-    {
-        if (then is null && !options.DeletesNew)
-            return UndoAction.KeepNew;
-        if (then is { Lease: not 0 and var lease } && !await IsAliveAsync(lease, token))
-            return UndoAction.LeaseEnded;
-        UndoAction action = then is null ? UndoAction.Delete : now is null ? UndoAction.Create : UndoAction.Update;
-        if (!options.Writes)
-            return action;
-
-        ByteString key = (then ?? now)!.Key;
-        try
-        {
-            return await WriteAsync(key, then, now?.ModRevision ?? 0, token) ? action : UndoAction.Conflict;
-        }
-        catch (RpcException fault) when (fault.StatusCode == StatusCode.NotFound)
-        {
-            return UndoAction.LeaseEnded;
-        }
-        catch (RpcException fault) when (IsTooLarge(fault))
-        {
-            return UndoAction.TooLarge;
-        }
-        catch (RpcException fault) when (!token.IsCancellationRequested)
-        {
-            string advice = fault.Status.Detail == KvErrorTable.Text(KvError.NoSpace)
-                ? "; the store or the key's prefix is above its quota, so make room and run the undo again"
-                : "";
-            throw new CommandFailedException(
-                $"cannot write '{key.ToStringUtf8()}': {cluster.Describe(fault)}{advice}");
-        }
-    }
-
-    private static bool IsTooLarge(RpcException fault) =>
-        fault.Status.Detail == KvErrorTable.Text(KvError.RequestTooLarge)
-        || fault.Status.Detail.Contains("message larger than max", StringComparison.Ordinal);
-
-    /// <param name="wanted">Null deletes the key.</param>
-    /// <param name="expected">The key's last revision; 0 if it must not exist.</param>
-    /// <returns>False if the key has changed.</returns>
-    private async Task<bool> WriteAsync(ByteString key, KeyValue? wanted, long expected, CancellationToken token)
-    {
-        var guard = new Compare { Key = key, Target = Compare.Types.CompareTarget.Mod, ModRevision = expected };
-        RequestOp write = wanted is null
-            ? new() { RequestDeleteRange = new DeleteRangeRequest { Key = key } }
-            : new() { RequestPut = new PutRequest { Key = key, Value = wanted.Value, Lease = wanted.Lease } };
-        var request = new TxnRequest { Compare = { guard }, Success = { write } };
-        try
-        {
-            return (await cluster.CallAsync(call => _kv.TxnAsync(request, call), CallLimit, token)).Succeeded;
-        }
-        catch (RpcException fault) when (IsTooLarge(fault))
-        {
-            // The value fits in a Put but not in a Txn. Write it without the comparison, and detect a concurrent write
-            // by reading the key before and after.
-        }
-
-        if (((await GetAsync(key, revision: 0, token))?.ModRevision ?? 0) != expected)
-            return false;
-
-        // An interruption must not come between the write and its check.
-        (long revision, bool isWritten) = await WriteUnguardedAsync(write, CancellationToken.None);
-        try
-        {
-            KeyValue? replaced = isWritten ? await GetAsync(key, revision - 1, CancellationToken.None) : null;
-            if ((replaced?.ModRevision ?? 0) == expected)
-                return true;
-
-            // Another client wrote between the read and our write. Restore its write, unless the key has changed again.
-            if (isWritten)
-                await WriteAsync(key, replaced, wanted is null ? 0 : revision, CancellationToken.None);
-            return false;
-        }
-        catch (RpcException fault)
-        {
-            throw new CommandFailedException(
-                $"'{key.ToStringUtf8()}' was written, perhaps over another client's write; check its value at revision "
-                + $"{revision - 1}: {cluster.Describe(fault)}");
-        }
-    }
-
-    private async Task<(long Revision, bool IsWritten)> WriteUnguardedAsync(RequestOp write, CancellationToken token)
-    {
-        if (write.RequestPut is { } put)
-            return ((await cluster.CallAsync(call => _kv.PutAsync(put, call), CallLimit, token)).Header.Revision, true);
-        DeleteRangeResponse deleted =
-            await cluster.CallAsync(call => _kv.DeleteRangeAsync(write.RequestDeleteRange, call), CallLimit, token);
-        return (deleted.Header.Revision, deleted.Deleted > 0);
-    }
-
-    private async Task<KeyValue?> GetAsync(ByteString key, long revision, CancellationToken token) =>
-        (await cluster.CallAsync(
-            call => _kv.RangeAsync(new() { Key = key, Revision = revision }, call), CallLimit, token))
-        .Kvs.FirstOrDefault();
-
-    private async Task<bool> IsAliveAsync(long lease, CancellationToken token)
-    {
-        var request = new LeaseTimeToLiveRequest { ID = lease };
-        LeaseTimeToLiveResponse answer = await cluster.CallAsync(
-            call => new Lease.LeaseClient(cluster.Channel).LeaseTimeToLiveAsync(request, call), CallLimit, token);
-        return answer.TTL >= 0;
     }
 }
