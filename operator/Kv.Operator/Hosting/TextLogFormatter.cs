@@ -1,3 +1,4 @@
+using Kv.Operator.Problems;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Logging.Console;
@@ -5,7 +6,7 @@ using Microsoft.Extensions.Logging.Console;
 namespace Kv.Operator.Hosting;
 
 /// <summary>Writes each entry of the text log as one line. A message or an exception can quote what a user wrote, so
-/// control characters become spaces, and can neither forge a line nor control the reader's terminal.</summary>
+/// control characters become spaces.</summary>
 internal sealed class TextLogFormatter(TimeProvider time) : ConsoleFormatter(FormatName)
 {
     public const string FormatName = "text";
@@ -17,7 +18,7 @@ internal sealed class TextLogFormatter(TimeProvider time) : ConsoleFormatter(For
     {
         string source = $"{Levels[(int)logEntry.LogLevel]}: {logEntry.Category}[{logEntry.EventId.Id}]";
         string text = $"{logEntry.Formatter(logEntry.State, logEntry.Exception)} {logEntry.Exception}".TrimEnd();
-        string printable = string.Concat(text.Select(each => char.IsControl(each) ? ' ' : each));
+        string printable = PrintableText.Of(text);
         textWriter.WriteLine(
             FormattableString.Invariant($"{time.GetUtcNow():yyyy-MM-ddTHH:mm:ss.fffZ} {source} {printable}"));
     }

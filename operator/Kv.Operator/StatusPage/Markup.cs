@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Runtime.CompilerServices;
 using System.Text;
+using Kv.Operator.Problems;
 
 namespace Kv.Operator.StatusPage;
 
@@ -54,7 +55,7 @@ public sealed class Markup
                 return;
             text = UrlLogins.RemoveFrom(text);
             string shown = text.Length > TextMax ? $"{text.AsSpan(0, TextMax)}…" : text;
-            _text.Append(WebUtility.HtmlEncode(shown));
+            _text.AppendJoin('\n', shown.Split('\n').Select(line => WebUtility.HtmlEncode(PrintableText.Of(line))));
         }
     }
 }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Kv.Operator.Problems;
 using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Screens;
@@ -131,7 +132,7 @@ internal sealed class Screen(TextWriter output, TextReader input, int width, boo
     public static string Moment(DateTimeOffset? time) =>
         time?.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture) ?? "-";
 
-    public static string Clean(string text) => string.Concat(text.Select(each => char.IsControl(each) ? ' ' : each));
+    public static string Clean(string text) => PrintableText.Of(text);
 
     public static IEnumerable<string> Wrap(string text, int width)
     {

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Kv.Operator.Problems;
 
 namespace Kv.Plugin.Screens;
 
@@ -52,7 +53,7 @@ internal sealed partial class YamlOutput(Screen screen)
     {
         '"' or '\\' => $"\\{each}",
         '\n' => "\\n",
-        _ when char.IsControl(each) || each is '\u2028' or '\u2029' or '\uFEFF' => $"\\u{(int)each:x4}",
+        _ when PrintableText.IsUnsafe(each) || each == '\uFEFF' => $"\\u{(int)each:x4}",
         _ => each.ToString(),
     };
 

@@ -94,6 +94,14 @@ public sealed partial class PageTests
     }
 
     [Fact]
+    public void Text_of_objects_keeps_its_lines_but_no_other_control_character()
+    {
+        string planted = "a\e[2J\u202Eb\nc";
+
+        Assert.Equal("a [2J b\nc", Markup.Of($"{planted}").ToString());
+    }
+
+    [Fact]
     public void The_current_action_and_its_reason_are_shown()
     {
         string degraded = Write(PageSamples.All["degraded"].Data);
