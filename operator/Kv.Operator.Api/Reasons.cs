@@ -63,6 +63,7 @@ public static class Reasons
 
     // The snapshots, the archive or a standby have a problem.
     public const string SecretMissing = nameof(SecretMissing);
+    public const string SecretIncomplete = nameof(SecretIncomplete);
     public const string ClaimMissing = nameof(ClaimMissing);
     public const string InvalidSchedule = nameof(InvalidSchedule);
     public const string NoneLeft = nameof(NoneLeft);

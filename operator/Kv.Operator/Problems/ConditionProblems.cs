@@ -86,7 +86,7 @@ internal sealed class ConditionProblems(HealthFacts facts)
         // The first snapshot is not due yet, or is running. If it fails, the problem SnapshotFailed says so.
         (ConditionTypes.BackupReady, _, Reasons.NoneYet) => null,
         (ConditionTypes.ArchiveReady, _, Reasons.Starting) when !IsArchiverLate(backup) => null,
-        (_, _, Reasons.SecretMissing) => DerivedKinds.SecretMissing,
+        (_, _, Reasons.SecretMissing or Reasons.SecretIncomplete) => DerivedKinds.SecretMissing,
         (_, _, Reasons.ClaimMissing) => DerivedKinds.ClaimMissing,
         (_, _, Reasons.InvalidSchedule) => DerivedKinds.InvalidSchedule,
         (ConditionTypes.DestinationReady, _, _) => DerivedKinds.DestinationUnusable,
@@ -107,7 +107,8 @@ internal sealed class ConditionProblems(HealthFacts facts)
         _ when facts.IsAsleep || facts.IsStandby => null,
 
         // The owner has suspended the schedule, keeps the private key elsewhere, or has chosen an old image.
-        Reasons.Suspended or Reasons.IdentityMissing or Reasons.ImageTooOld => AsNote(DerivedKinds.BackupUnconfirmed),
+        Reasons.Suspended or Reasons.IdentityMissing or Reasons.ImageTooOld =>
+            AsNote(DerivedKinds.BackupUnconfirmed) with { Steps = $"Nothing, if you have chosen this." },
         Reasons.Starting => HasLasted(StartMax, condition) ? DerivedKinds.ArchiveFailing : null,
         _ => ProblemAfter(CheckMax, condition, DerivedKinds.BackupUnconfirmed),
     };

@@ -106,7 +106,7 @@ internal static class DerivedKinds
     // Snapshots and the archive.
     public static ProblemKind SecretMissing { get; } = Add(
         Reasons.SecretMissing, Today,
-        $"Create the Secret that the message names, or correct its name in the spec.", Destinations);
+        $"Create or complete the Secret that the message names, or correct its name in the spec.", Destinations);
 
     public static ProblemKind ClaimMissing { get; } = Add(
         Reasons.ClaimMissing, Today,

@@ -67,8 +67,12 @@ internal static class ProblemList
             { Type: ConditionTypes.Degraded, Status: "True" } or
             { Type: ConditionTypes.SpecValid, Status: "False" } or
             { Type: ConditionTypes.StorageReady, Reason: Reasons.CannotGrow or Reasons.CannotShrink };
-            if (isProblem)
-                yield return new ListedProblem(condition.Reason, condition.Message);
+            if (!isProblem)
+                continue;
+
+            // While the cluster is paused, the message of the condition Available says only that.
+            bool namesPause = condition.Reason == Reasons.QuorumLost && facts.Says(ConditionTypes.Paused);
+            yield return new(condition.Reason, namesPause ? "Too few voters are serving." : condition.Message);
         }
 
         if (facts is { IsReplaced: true, IsAsleep: true })

@@ -37,7 +37,7 @@ internal static class ProblemRating
 
     /// <summary>Whether the operator would handle the problem by itself if the cluster were not paused.</summary>
     public static bool IsHeldUpByPause(bool isPaused, string reason) =>
-        isPaused && reason is Reasons.MemberDown or Reasons.MemberReplacing or Reasons.Replaced;
+        isPaused && reason is Reasons.MemberDown or Reasons.MemberReplacing or Reasons.Replaced or Reasons.QuorumLost;
 
     /// <summary>Returns advice that depends on the cluster's state, or null if the reason's usual advice applies.
     /// </summary>

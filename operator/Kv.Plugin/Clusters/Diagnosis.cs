@@ -1,3 +1,4 @@
+using Kv.Operator.Api;
 using Kv.Operator.Problems;
 using Kv.Plugin.Advising;
 using Kv.Plugin.EarlierReleases;
@@ -37,8 +38,10 @@ internal static class Diagnosis
         string[] unready = [.. cluster.Members.Where(pods.Contradicts).Select(each => each.Text(MemberField.Name))];
         if (unready.Length > 0)
         {
-            yield return Problem.From(ProblemAdvice.PodsNotReady.With(
-                $"The status is out of date. These members have no ready pod: {string.Join(", ", unready)}."));
+            bool hasQuorum = pods.ReadyCount * 2 > cluster.Members.Length;
+            ListedProblem problem = ProblemAdvice.PodsNotReady.With(
+                $"The status is out of date. These members have no ready pod: {string.Join(", ", unready)}.");
+            yield return Problem.From(hasQuorum ? problem with { Urgency = Urgencies.Today } : problem);
         }
 
         // The API server fills in the defaults of a status, so even a new cluster has a status. Only the operator

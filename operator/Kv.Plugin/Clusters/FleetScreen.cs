@@ -1,3 +1,4 @@
+using Kv.Operator.Api;
 using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
@@ -55,6 +56,8 @@ internal sealed class FleetScreen(Screen screen, DateTimeOffset now)
     {
         if (cluster.Status.Time(OverviewField.RestorableUntil) is { } newest)
             return $"{Screen.Age(now - newest)} ago";
+        if (cluster.Condition(ConditionTypes.Degraded).Text("reason") == Reasons.EarlierLife)
+            return "earlier life";
         return cluster.Status.At(OverviewField.Attention) is null ? "unknown" : "none";
     }
 

@@ -11,8 +11,13 @@ internal sealed class ProblemScreen(Screen screen, ClusterView cluster)
 
     public void Write(Problem problem)
     {
-        bool isFault = problem.Urgency is Urgencies.Now or Urgencies.Today;
-        Write($"{(isFault ? "Fault" : "Warning")}: {problem.Reason}", problem);
+        string label = problem.Urgency switch
+        {
+            Urgencies.Now or Urgencies.Today => "Fault",
+            Urgencies.None => "Note",
+            _ => "Warning",
+        };
+        Write($"{label}: {problem.Reason}", problem);
     }
 
     public void Write(string title, Problem problem)

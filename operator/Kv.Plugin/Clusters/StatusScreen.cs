@@ -40,7 +40,7 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         foreach (Problem problem in health.Problems)
             new ProblemScreen(screen, cluster).Write(problem);
         if (health.BeganEmpty is { } beganEmpty)
-            new ProblemScreen(screen, cluster).Write(beganEmpty);
+            new ProblemScreen(screen, cluster).Write($"Warning: {beganEmpty.Reason}", beganEmpty);
         WriteRotation();
         screen.Line();
         if (!cluster.IsStandby)

@@ -77,7 +77,7 @@ internal sealed class Invocation(ParseResult parsed, CancellationToken interrupt
     /// <summary>Makes an unknown flag an error. The parser would otherwise take it for the argument's value.</summary>
     public static Argument<T> RefuseFlags<T>(Argument<T> argument)
     {
-        argument.Validators.Add(RefuseFlag);
+        argument.Validators.Add(CheckName);
         return argument;
     }
 
@@ -85,7 +85,7 @@ internal sealed class Invocation(ParseResult parsed, CancellationToken interrupt
     public static Option<string?> ObjectName(string name, string description)
     {
         Option<string?> option = Text(name, description);
-        option.Validators.Add(RefuseFlag);
+        option.Validators.Add(CheckName);
         return option;
     }
 
@@ -124,10 +124,12 @@ internal sealed class Invocation(ParseResult parsed, CancellationToken interrupt
             Screen.Raw(data.ToJsonString(Readable));
     }
 
-    private static void RefuseFlag(SymbolResult given)
+    private static void CheckName(SymbolResult given)
     {
         if (given.Tokens is [{ Value: ['-', ..] flag }, ..])
             given.AddError($"Unknown flag '{flag}'.");
+        else if (given.Tokens is [{ Value: var name }] && name.Contains('/'))
+            given.AddError($"The name '{name}' has a slash. Give the name alone, and its namespace with -n.");
     }
 
     private static Option<string?> Global(string name, string description, params string[] aliases) =>

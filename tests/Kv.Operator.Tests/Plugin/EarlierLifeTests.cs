@@ -48,7 +48,7 @@ public sealed class EarlierLifeTests
 
     [Fact]
     public void A_cluster_from_copied_volumes_is_not_said_to_lack_data() => Assert.Matches(
-        "(?s)ready\n.*Warning: ForeignBackups",
+        "(?s)ready\n.*Note: ForeignBackups",
         StatusOf("\"copiedAt\": \"2026-01-31T14:00:00Z\"", hasForeignBackups: true, null));
 
     [Theory]

@@ -61,6 +61,29 @@ public sealed class FleetStatusTests : IDisposable
     }
 
     [Fact]
+    public async Task A_cluster_that_waits_beside_earlier_backups_is_not_said_to_have_none()
+    {
+        JsonNode[] fleet = Healthy(1);
+        fleet[0].RemoveAt("status.restorableUntil");
+        fleet[0].SetAt(
+            "status.conditions", JsonNode.Parse("""[{"type":"Degraded","status":"True","reason":"EarlierLife"}]"""));
+        Serve(fleet);
+
+        (_, string output, _) = await _kubectl.RunPluginAsync("status -A");
+
+        Assert.Matches("team0/kv0 +Now +EarlierLife .* earlier life ", output);
+    }
+
+    [Fact]
+    public async Task A_name_that_is_copied_from_the_listing_gets_a_hint()
+    {
+        (int code, _, string error) = await _kubectl.RunPluginAsync("status shop/demo");
+
+        Assert.Equal(1, code);
+        Assert.Contains("Give the name alone, and its namespace with -n.", error, Ordinal);
+    }
+
+    [Fact]
     public async Task The_other_problems_of_a_cluster_are_named()
     {
         JsonNode[] fleet = Healthy(1);
@@ -181,6 +204,20 @@ public sealed class FleetStatusTests : IDisposable
 
         Assert.Equal((1, ""), (code, output));
         Assert.Contains(message, error, Ordinal);
+    }
+
+    [Theory]
+    [InlineData("status -A")]
+    [InlineData("status -A -o yaml")]
+    public async Task A_status_cannot_reverse_the_rest_of_a_line(string command)
+    {
+        JsonNode[] fleet = Healthy(1);
+        Report(fleet[0], "Now", "QuorumLost", "a\u202Eb\u2067c");
+        Serve(fleet);
+
+        (_, string output, _) = await _kubectl.RunPluginAsync(command);
+
+        Assert.Matches(@"a( |\\u202e)b( |\\u2067)c", output);
     }
 
     [Theory]

@@ -29,8 +29,8 @@ public sealed class PluginTests
     [Theory]
     [InlineData("True True True", 3, "Running, 3 of 3 ready.*is healthy(?!.*3m)")]
     [InlineData("True True False", 2, "Running, 2 of 3 ready.*is healthy")]
-    [InlineData("True True", 3, "Unknown, 2 of 3 ready\n\nFault: PodsNotReady.*demo-2 +Voter +down")]
-    [InlineData("False False False", 3, "Unknown, 0 of 3 ready\n\nFault: PodsNotReady.* NotReady")]
+    [InlineData("True True", 3, "Unknown, 2 of 3 ready\n\nFault: PodsNotReady.*do today.*demo-2 +Voter +down")]
+    [InlineData("False False False", 3, "Unknown, 0 of 3 ready\n\nFault: PodsNotReady.*do now.* NotReady")]
     public void The_status_is_compared_with_the_pods(string readiness, int reported, string screen)
     {
         V1KvCluster cluster = PageSamples.Healthy("demo");
@@ -45,7 +45,7 @@ public sealed class PluginTests
     }
 
     [Theory]
-    [InlineData("ArchiveVerified", "Unknown", "Checking", "Warning: BackupUnconfirmed")]
+    [InlineData("ArchiveVerified", "Unknown", "Checking", "Note: BackupUnconfirmed")]
     [InlineData("FaultTolerant", "False", "TooFewMembers", "Wait for the missing members")]
     [InlineData("FaultTolerant", "False", "SingleZone", "Add nodes or zones")]
     public void A_warning_fits_the_cluster(string type, string status, string reason, string text)

@@ -26,6 +26,7 @@ public sealed class HealthSummaryTests : IDisposable
     [InlineData("BackupReady Unknown SettingsChanged", 60, "None")]
     [InlineData("BackupReady Unknown SettingsChanged", 999, "Soon BackupUnconfirmed")]
     [InlineData("DestinationReady False NotAllowed", 0, "Today DestinationUnusable")]
+    [InlineData("DestinationReady False SecretIncomplete", 0, "Today SecretMissing")]
     [InlineData("CopyReady False NotCopied", 0, "Today CopyMissing")]
     [InlineData("ArchiveReady False Starting", 5, "None")]
     [InlineData("ArchiveReady False Starting", 20, "Today ArchiveFailing")]
@@ -100,6 +101,22 @@ public sealed class HealthSummaryTests : IDisposable
             "See status.problems for 1 more.",
             Status.Message);
         Assert.StartsWith("Run kubectl kv top demo -n default.", Status.Problems![0].Advice, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_paused_cluster_without_a_quorum_says_that_it_is_down_and_how_to_resume()
+    {
+        await _world.SettleAsync();
+        _world.Change(cluster => cluster.Spec.Paused = true);
+        await _world.RunAsync(minutes: 1);
+
+        _world.Api.Remove<V1Pod>("demo-0");
+        _world.Api.Remove<V1Pod>("demo-1");
+        await _world.RunAsync(minutes: 2);
+
+        KvProblem worst = Status.Problems![0];
+        Assert.Equal(("QuorumLost", "Too few voters are serving."), (worst.Reason, worst.Message));
+        Assert.EndsWith("Set spec.paused to false.", worst.Advice, StringComparison.Ordinal);
     }
 
     [Fact]

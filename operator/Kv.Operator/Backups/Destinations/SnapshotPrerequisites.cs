@@ -307,6 +307,7 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
         IReadOnlyList<string> missing = missingIn(secret);
         return missing.Count == 0
             ? null
-            : Assessment.Problem("SecretIncomplete", $"The Secret {name} is missing {string.Join(", ", missing)}.");
+            : Assessment.Problem(
+                Reasons.SecretIncomplete, $"The Secret {name} is missing {string.Join(", ", missing)}.");
     }
 }
