@@ -107,7 +107,8 @@ public sealed class NewcomerTests(DetachedSandbox sandbox) : IClassFixture<Detac
         Assert.Contains("demo", await Kubectl.RunAsync("get", "kvc"), StringComparison.Ordinal);
     }
 
-    /// <summary>By default, deleting a cluster deletes everything except its volumes.</summary>
+    /// <summary>By default, deleting a cluster deletes everything except its volumes, and the CA that belongs to their
+    /// data.</summary>
     private async Task UntilOnlyVolumesAreLeftAsync(string name)
     {
         DateTime end = DateTime.UtcNow.AddSeconds(30);
@@ -118,8 +119,8 @@ public sealed class NewcomerTests(DetachedSandbox sandbox) : IClassFixture<Detac
                 "get", "pods,pvc,services,secrets,pdb", "-l", $"kvoperator.io/cluster={name}", "-o", "name");
             Assert.True(DateTime.UtcNow < end, left);
         }
-        while (!left.Trim().Split('\n').All(
-            each => each.StartsWith($"persistentvolumeclaim/data-{name}-", StringComparison.Ordinal)));
+        while (!left.Trim().Split('\n').All(each => each == $"secret/{name}-ca" ||
+            each.StartsWith($"persistentvolumeclaim/data-{name}-", StringComparison.Ordinal)));
     }
 
     /// <summary>Waits until a field has a value.</summary>
