@@ -41,7 +41,7 @@ public sealed partial class ScrapeTests(MonitoredSandbox site) : IClassFixture<M
         await site.ApplyAsync(
             "demo",
             """
-            { "storage": { "size": "1Gi" }, "tls": { "peer": {} },
+            { "storage": { "size": "1Gi", "resumeFrom": "None" }, "tls": { "peer": {} },
               "snapshots": { "schedule": "0 0 1 1 *",
                 "destination": { "persistentVolumeClaim": { "claimName": "backups" } } } }
             """);

@@ -105,6 +105,7 @@ public sealed class StagedAlertTests(MonitoredSandbox site) : IClassFixture<Moni
             "crowd",
             """
             { "replicas": 1, "scheduling": { "nodeSelector": { "kubernetes.io/hostname": "node-a" } },
+              "storage": { "resumeFrom": "None" },
               "archive": { "destination": { "persistentVolumeClaim": { "claimName": "nowhere" } } },
               "snapshots": { "schedule": "0 0 * * *", "timeZone": "Mars/Olympus",
                 "destination": { "persistentVolumeClaim": { "claimName": "backups" } } } }
