@@ -38,10 +38,16 @@ public sealed partial class ScrapeTests(MonitoredSandbox site) : IClassFixture<M
     [Fact]
     public async Task Every_panel_has_data_for_a_cluster_but_not_for_an_etcd_and_no_alert_fires()
     {
+        await site.Kubectl.RunWithAsync(
+            """
+            { "apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": { "name": "backups" },
+              "spec": { "accessModes": ["ReadWriteOnce"], "resources": { "requests": { "storage": "1Gi" } } } }
+            """,
+            "apply", "-f", "-");
         await site.ApplyAsync(
             "demo",
             """
-            { "storage": { "size": "1Gi", "resumeFrom": "None" }, "tls": { "peer": {} },
+            { "storage": { "size": "1Gi" }, "tls": { "peer": {} },
               "snapshots": { "schedule": "0 0 1 1 *",
                 "destination": { "persistentVolumeClaim": { "claimName": "backups" } } } }
             """);
