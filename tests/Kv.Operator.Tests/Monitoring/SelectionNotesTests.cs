@@ -27,8 +27,8 @@ public sealed partial class SelectionNotesTests : IAsyncLifetime
     [Fact]
     public async Task A_default_stack_selects_the_values_of_the_page_and_the_notes_report_another_label()
     {
-        string page = await File.ReadAllTextAsync(Path.Combine(ChartFiles.Root, "docs", "operate", "monitoring.md"));
-        await File.WriteAllTextAsync(_folder["page.yaml"], page.Split("```yaml")[1].Split("```")[0]);
+        const string Page = "docs/operate/monitoring.md";
+        await File.WriteAllTextAsync(_folder["page.yaml"], DocPage.Blocks(Page, "yaml")[0]);
         string[] values = ["--values", _folder["page.yaml"], "--set=crds.enabled=false"];
         await DefineAsync("Prometheus", "prometheuses");
         await ApplyPrometheusAsync("main", StackLabel, namespaceSelector: "{}");
@@ -39,7 +39,7 @@ public sealed partial class SelectionNotesTests : IAsyncLifetime
         string notes = await NotesAsync(ChartFiles.Operator, values);
 
         Assert.Equal(["PodMonitor", "PodMonitor", "PrometheusRule"], UnselectedKinds(notes));
-        string documented = page.Split("```text")[1].Split("```")[0].Trim();
+        string documented = DocPage.Blocks(Page, "text").Single(block => block.StartsWith("WARNING", Ordinal)).Trim();
         Assert.Contains(documented.Replace("kv-operator,", "demo-kv-operator,", Ordinal), notes, Ordinal);
     }
 

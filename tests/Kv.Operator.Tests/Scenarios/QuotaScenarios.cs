@@ -39,6 +39,7 @@ public sealed class QuotaScenarios(ScenarioFixture site) : IClassFixture<Scenari
         await using ScenarioCluster cluster = await ScenarioCluster.CreateAsync(site, "hidden", spec =>
         {
             (spec.Replicas, spec.PrefixQuotas) = (1, [new() { Prefix = "/tenant/", Size = "1k" }]);
+            spec.Storage.ResumeFrom = "None"; // Otherwise the cluster waits until it can read the bucket.
             spec.Snapshots = new() { Schedule = "30 3 * * *", Immediate = true };
             spec.Snapshots.Destination.S3 =
                 new() { Bucket = "backups", Endpoint = "http://127.0.0.1:9", CredentialsSecret = "gone" };
