@@ -53,8 +53,8 @@ public sealed class QuotaScenarios(ScenarioFixture site) : IClassFixture<Scenari
         HealthViews.MustAgree(troubled);
         Assert.True(ScenarioCluster.IsReady(troubled));
         Assert.Matches(
-            "hidden +Now +1 +1 +Running +None .* The prefix \"/tenant/\" has reached its quota",
-            await site.Kubectl.RunAsync("get", "kvc", "hidden", "-n", troubled.Namespace(), "-o", "wide"));
+            $"{cluster.Name} +Now +1 +1 +Running +None .* The prefix \"/tenant/\" has reached its quota",
+            await site.Kubectl.RunAsync("get", "kvc", cluster.Name, "-n", troubled.Namespace(), "-o", "wide"));
 
         await cluster.ChangeAsync("""{"prefixQuotas":null,"snapshots":null}""");
         await cluster.UntilAsync("be healthy", current => current.Status.Attention == "None");
