@@ -39,7 +39,7 @@ check_machine() {
     local docker="With only Docker, run 'docker compose up --build --wait'. See docs/start/docker.md."
     [ "$(uname -s)" = Linux ] || fail "kv-node runs only on Linux. $docker"
     need_dotnet || fail "$docker"
-    [[ $'\n'$(dotnet --list-sdks) == *$'\n'10.0.* ]] || fail "Install the .NET 10 SDK (dotnet-sdk-10.0). $docker"
+    [[ $'\n'$(dotnet --list-sdks) == *$'\n'11.0.* ]] || fail "Install the .NET 11 SDK (dotnet-sdk-11.0). $docker"
 }
 
 # Sets obstacle to the reason why the sandbox cannot run here, with its cure.

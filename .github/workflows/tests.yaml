@@ -22,7 +22,7 @@ jobs:
       options: --privileged --init --cgroupns=host --volume /tmp --volume /var/tmp
     steps:
       - name: Install what the following steps need
-        run: apt-get update -qq && apt-get install -y -qq bzip2 ca-certificates curl git libicu72 procps python3
+        run: apt-get update -qq && apt-get install -y -qq bzip2 ca-certificates curl git libatomic1 libicu72 procps python3
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0 # the tests build the previous release
@@ -32,6 +32,9 @@ jobs:
       - uses: actions/setup-dotnet@v4
         with:
           global-json-file: global.json
+      - uses: actions/setup-node@v4
+        with:
+          node-version-file: .node-version
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -1,5 +1,6 @@
 using Grpc.Core;
 using Grpc.Core.Interceptors;
+using Kv.Client.Tls;
 
 namespace Kv.Client;
 
@@ -107,7 +108,7 @@ internal sealed class FailureInterceptor : Interceptor
 
     private static string Describe(Exception fault) =>
         fault.InnerException is { } inner && inner.Message != fault.Message
-            ? $"{fault.Message} {inner.Message}"
+            ? $"{fault.Message} {HandshakeFaults.CauseOf(inner).Message}"
             : fault.Message;
 
     private sealed class Reader<T>(IAsyncStreamReader<T> inner) : IAsyncStreamReader<T>

@@ -6,7 +6,7 @@ namespace Kv.Testing;
 /// in <c>append 2 from=1 entries=5,6</c>.</summary>
 public sealed class Command
 {
-    private readonly Dictionary<string, string> _values = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, string> _values = [with(StringComparer.Ordinal)];
     private readonly List<string> _words = [];
 
     private Command(string line) => Line = line;

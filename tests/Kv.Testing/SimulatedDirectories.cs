@@ -108,9 +108,9 @@ internal sealed class SimulatedDirectories
 
     private sealed class Folder
     {
-        public SortedDictionary<string, object> Current { get; } = new(StringComparer.Ordinal);
+        public SortedDictionary<string, object> Current { get; } = [with(StringComparer.Ordinal)];
 
-        public SortedDictionary<string, object> Durable { get; } = new(StringComparer.Ordinal);
+        public SortedDictionary<string, object> Durable { get; } = [with(StringComparer.Ordinal)];
 
         public void ForgetUnsynced()
         {

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # Downloads the Kubernetes schemas (npm's kubernetes-models), for the test that validates the rendered charts.
 #
-#   tests/tools/get-kubernetes-models.sh      prints ${KV_CACHE:-<repository>/.cache}/kubernetes-models-4.5.1
+#   tests/tools/get-kubernetes-models.sh      prints ${KV_CACHE:-<repository>/.cache}/kubernetes-models-VERSION
 set -euo pipefail
 
-version=4.5.1
+version=5.1.0
 root=$(cd "$(dirname "$0")/../.." && pwd)
 target=${KV_CACHE:-$root/.cache}/kubernetes-models-$version
 

@@ -6,7 +6,7 @@
 #
 # The folder has node/kv-node, operator/kv-operator, crds/ and rules.yaml. The node is not compiled ahead of time,
 # which would take minutes. The folder is kept in ${KV_CACHE:-<repository>/.cache}. If a shallow clone lacks the commit,
-# it is fetched from origin.
+# it is fetched from origin. A release for an earlier .NET is built with this checkout's SDK, and runs on its runtime.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
 
@@ -40,7 +40,7 @@ target=$(realpath -m "${KV_CACHE:-$root/.cache}/release-${commit:0:8}")
 [ "${1:-}" != --check ] || exit 0
 
 build() { # PROJECT FOLDER
-    dotnet build "$1" -c Release -v q --nologo -p:RestoreLockedMode=true -p:NuGetAudit=false \
+    dotnet build "$1" -c Release -v q --nologo -p:RestoreLockedMode=true -p:NuGetAudit=false -p:RollForward=Major \
         -p:RunAnalyzers=false -p:GenerateDocumentationFile=false -nodeReuse:false >&2
     mkdir -p "$2"
     cp -r "artifacts/bin/${1##*/}/release/." "$2"
@@ -51,6 +51,7 @@ if [ ! -d "$target" ]; then
     source=$(mktemp -d) draft=$(mktemp -d "$target.XXXXXX")
     trap 'rm -rf "$source" "$draft"' EXIT
     git -C "$root" archive "$commit" -- . ':!tests/fixtures' | tar -x -C "$source"
+    cp "$root/global.json" "$source"
     cd "$source"
     build node/Kv.Server "$draft/node"
     backup=$(grep -l '<AssemblyName>kv-backup<' node/*/*.csproj || true) # its project differs between releases

@@ -28,6 +28,10 @@ install_packages() (
             apt-get install -y -qq --no-install-recommends "$@" >/dev/null
 )
 
+# Debian's own Node.js is too old, so this script cannot install it.
+wanted=$(< .node-version) found=$(node --print 'parseInt(process.versions.node)' 2> /dev/null)
+[ "${found:-0}" -ge "$wanted" ] || { echo "The tests need Node.js $wanted or later on the PATH." >&2; exit 1; }
+
 all=no tools=(s3rver minio kubernetes-models kubectl promtool actionlint kubernetes coredns)
 [ "${1:-}" != --all ] || { all=yes tools+=(azurite seaweedfs clients docker); shift; }
 missing=("$@")
@@ -42,7 +46,6 @@ command -v age >/dev/null || missing+=(age)
 command -v zstd >/dev/null || missing+=(zstd)
 command -v jq >/dev/null || missing+=(jq)
 command -v lua5.1 >/dev/null || missing+=(lua5.1)
-command -v npm >/dev/null || missing+=(npm)
 command -v unzip >/dev/null || missing+=(unzip)
 command -v buildah >/dev/null || missing+=(buildah)
 command -v debootstrap >/dev/null || missing+=(debootstrap)

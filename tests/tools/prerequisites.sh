@@ -7,7 +7,7 @@ tools=$(cd -P "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 has() { command -v "$1" > /dev/null; }
 
 need_dotnet() {
-    has dotnet || { echo "dotnet is not on the PATH. Install the .NET 10 SDK (dotnet-sdk-10.0)." >&2; return 1; }
+    has dotnet || { echo "dotnet is not on the PATH. Install the .NET 11 SDK (dotnet-sdk-11.0)." >&2; return 1; }
     # Without this variable, the built programs find .NET only in its default folders.
     export DOTNET_ROOT=${DOTNET_ROOT:-$(dirname "$(readlink -f "$(command -v dotnet)")")}
 }

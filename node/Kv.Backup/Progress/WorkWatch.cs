@@ -52,7 +52,7 @@ public sealed class WorkWatch(TextWriter log, TimeProvider clock)
             before = now;
             string elapsed = GoDuration.Format(TimeSpan.FromMinutes(minutes));
             if (!isShownInLog)
-                await log.WriteLineAsync($"progress after {elapsed}: {now}");
+                await log.WriteLineAsync($"progress after {elapsed}: {now}", CancellationToken.None);
         }
 
         await stop.CancelAsync();

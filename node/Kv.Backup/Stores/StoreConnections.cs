@@ -108,7 +108,7 @@ public sealed class StoreConnections
             catch (HttpRequestException fault) when (fault.InnerException is AuthenticationException tls)
             {
                 throw new AuthenticationException(
-                    $"{tls.Message} (check the scheme and the host name; for a private CA, "
+                    $"{HandshakeFaults.CauseOf(tls).Message} (check the scheme and the host name; for a private CA, "
                     + $"set {variable}, or ca.crt in the Secret)");
             }
         }

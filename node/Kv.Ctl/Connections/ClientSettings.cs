@@ -50,7 +50,7 @@ internal sealed record ClientSettings(
             : throw new CommandException(ExitCode.Error, $"dns lookup errors: no usable SRV records in {domain}");
 
         IEnumerable<string> Find(string scheme, string service) =>
-            SrvRecord.Lookup($"{service}{(name.Length > 0 ? "-" : "")}{name}._tcp.{domain}")
+            SrvAnswer.Lookup($"{service}{(name.Length > 0 ? "-" : "")}{name}._tcp.{domain}")
                 .Select(record => $"{scheme}://{record.Target}.:{record.Port}");
     }
 

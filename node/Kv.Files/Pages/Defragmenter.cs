@@ -33,7 +33,7 @@ internal sealed class Defragmenter(PageFile file)
 
     private Phase _phase = Phase.Idle;
     private DefragmentationZone _zone;
-    private readonly HashSet<byte[]> _nesting = new(KeyComparer.Instance);
+    private readonly HashSet<byte[]> _nesting = [with(KeyComparer.Instance)];
     private List<byte[]> _resume = [];
     private ulong _roundEnd; // ID of the last commit when the round ended
     private ulong _sweepEnd;

@@ -9,7 +9,7 @@ namespace Kv.Files.Pages;
 public sealed class WriteBucket
 {
     private readonly WriteTransaction _transaction;
-    private readonly Dictionary<byte[], WriteBucket> _open = new(KeyComparer.Instance);
+    private readonly Dictionary<byte[], WriteBucket> _open = [with(KeyComparer.Instance)];
     private readonly WriteTree _tree;
     private readonly RowLedger.Account? _account;
     private ulong _sequence;

@@ -4,8 +4,8 @@ using System.Text;
 
 namespace Kv.Grpc.Discovery;
 
-/// <summary>Looks up DNS records that .NET cannot, with the C library's resolver. It follows
-/// <c>/etc/resolv.conf</c>, including search domains, and retries truncated responses over TCP.
+/// <summary>Looks up DNS records with the C library's resolver. Unlike .NET's own queries, it follows the search
+/// domains of <c>/etc/resolv.conf</c>. It retries truncated responses over TCP.
 /// <code>
 ///   message   id:2 flags:2 questions:2 answers:2 authorities:2 additionals:2 question* answer* ...
 ///   question  name type:2 class:2

@@ -2,7 +2,9 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
+using System.Security.Authentication;
 using System.Security.Cryptography;
+using Kv.Client.Tls;
 using Kv.Grpc;
 
 namespace Kv.Peers.Outbound;
@@ -185,9 +187,11 @@ public sealed class PeerHttp : IDisposable
             await secured.AuthenticateAsClientAsync(await options(), cancellationToken);
             return secured;
         }
-        catch
+        catch (Exception fault)
         {
             await secured.DisposeAsync();
+            if (fault is AuthenticationException)
+                throw new AuthenticationException(HandshakeFaults.CauseOf(fault).Message, fault);
             throw;
         }
     }

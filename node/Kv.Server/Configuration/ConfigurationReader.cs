@@ -37,7 +37,7 @@ public sealed record ConfigurationSources(
     /// <summary>Returns the machine's address, or null if it has no default route.</summary>
     public Func<string?> FindDefaultHost { get; init; } = DefaultHost.Find;
 
-    public Func<string, IReadOnlyList<SrvRecord>> LookupSrv { get; init; } = SrvRecord.Lookup;
+    public Func<string, IReadOnlyList<SrvAnswer>> LookupSrv { get; init; } = SrvAnswer.Lookup;
 
     /// <summary>Is called before any certificate is read, if the member will trust only CAs in its own files.</summary>
     public Action? IgnoreSystemAuthorities { get; init; }

@@ -25,11 +25,11 @@ public sealed record ConfigurationNotice(
 /// sees all of them at once.</summary>
 internal sealed class Settings
 {
-    private readonly Dictionary<string, string> _given = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _faulty = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, string> _given = [with(StringComparer.Ordinal)];
+    private readonly HashSet<string> _faulty = [with(StringComparer.Ordinal)];
 
     // "FILE:LINE" of each setting that comes from a file.
-    private readonly Dictionary<string, string> _places = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, string> _places = [with(StringComparer.Ordinal)];
 
     public bool IsFromFile { get; private set; }
 

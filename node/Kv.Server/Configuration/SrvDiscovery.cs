@@ -14,7 +14,7 @@ internal static class SrvDiscovery
         [("_etcd-server-ssl", "https"), ("_etcd-server", "http")];
 
     /// <summary>Blocks on DNS. Call it only for a member without data.</summary>
-    public static void Apply(Settings settings, Func<string, IReadOnlyList<SrvRecord>> lookup)
+    public static void Apply(Settings settings, Func<string, IReadOnlyList<SrvAnswer>> lookup)
     {
         if (settings.IsDefault(Name))
             return;

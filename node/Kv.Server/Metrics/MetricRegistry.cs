@@ -4,7 +4,7 @@ namespace Kv.Server.Metrics;
 /// </summary>
 public sealed class MetricRegistry
 {
-    private readonly SortedDictionary<string, MetricFamily> _families = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, MetricFamily> _families = [with(StringComparer.Ordinal)];
 
     /// <summary>The families, sorted by name.</summary>
     public IReadOnlyCollection<MetricFamily> Families => _families.Values;

@@ -15,7 +15,7 @@ internal static class ProxyAddresses
         if (!NodeUrl.TryParse($"http://{endpoint.Split("://", 2)[^1].Split('/')[0]}", out NodeUrl? url, out _))
             throw new IOException($"error parsing endpoint \"{endpoint}\": expected host:port");
         string host = url.Host is "" or "0.0.0.0" or "::" ? "localhost" : url.Host;
-        return new ProxyTarget(new SrvRecord(host, url.Port, Priority: 0, Weight: 0));
+        return new ProxyTarget(new SrvAnswer(host, url.Port, Priority: 0, Weight: 0));
     }
 
     public static Socket Listen(string address, IEnumerable<ProxyTarget> targets)

@@ -4,13 +4,13 @@ using Kv.Grpc.Discovery;
 namespace Kv.Server.Proxy;
 
 /// <summary>An endpoint that the gateway forwards to. It is active unless the last connection attempt failed.</summary>
-internal sealed class ProxyTarget(SrvRecord record)
+internal sealed class ProxyTarget(SrvAnswer record)
 {
     public static readonly TimeSpan ConnectMax = TimeSpan.FromSeconds(5);
 
     private bool _isActive = true;
 
-    public SrvRecord Record => record;
+    public SrvAnswer Record => record;
 
     public string Address { get; } =
         record.Target.Contains(':') ? $"[{record.Target}]:{record.Port}" : $"{record.Target}:{record.Port}";

@@ -38,7 +38,7 @@ internal sealed class SrvDiscovery(string domain, string service, TrustAnchors? 
     }
 
     private static ProxyTarget[] Lookup(string name) =>
-        [.. SrvRecord.Lookup(name).Select(record => new ProxyTarget(record))];
+        [.. SrvAnswer.Lookup(name).Select(record => new ProxyTarget(record))];
 
     private async Task<bool> IsTrustedAsync(ProxyTarget target)
     {
@@ -60,7 +60,7 @@ internal sealed class SrvDiscovery(string domain, string service, TrustAnchors? 
         }
         catch (Exception fault) when (fault is IOException or AuthenticationException or OperationCanceledException)
         {
-            ProxyLog.FailedToValidate(log, domain, target.Address, fault.Message);
+            ProxyLog.FailedToValidate(log, domain, target.Address, HandshakeFaults.CauseOf(fault).Message);
             return false;
         }
     }

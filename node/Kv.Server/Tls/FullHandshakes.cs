@@ -6,7 +6,7 @@ namespace Kv.Server.Tls;
 /// again, which revocation and a new CA need. With SslStream's own switch, each connection gets a new OpenSSL context.
 /// <para>SslStream does not expose its OpenSSL objects, but OpenSSL calls a registered function for each new
 /// connection. That function configures the connections that are created after <see cref="TryRequire"/>, in the same
-/// asynchronous flow. It also turns off the chain building that OpenSSL would do for them.</para></summary>
+/// asynchronous flow. It also postpones the check of their certificates.</para></summary>
 internal static unsafe class FullHandshakes
 {
     private const int ConnectionClass = 0; // CRYPTO_EX_INDEX_SSL
@@ -52,13 +52,13 @@ internal static unsafe class FullHandshakes
         _ = ((delegate* unmanaged<nint, Guid*, int, int>)Find("SSL_set_session_id_context"))(
             connection, &label, sizeof(Guid));
         _isProven = true;
-        SkipChainBuilding(connection);
+        PostponeVerdict(connection);
     }
 
-    // OpenSSL builds a chain of its own from a client's certificates, although SslStream ignores the result and asks
-    // our callback. That costs signature checks. A failed check also stays in OpenSSL's error queue, and then ends the
-    // handshake of a valid client if its next message has not arrived yet.
-    private static void SkipChainBuilding(nint connection)
+    // SslStream asks our callback as soon as a certificate arrives, which is before the client has proved that it has
+    // the key. Any caller could then make us search a path, and count as a user of that certificate. If SslStream has
+    // not asked the callback by the end of the handshake, it asks then.
+    private static void PostponeVerdict(nint connection)
     {
         nint context = ((delegate* unmanaged<nint, nint>)Find("SSL_get_SSL_CTX"))(connection);
         if (context == 0)

@@ -10,12 +10,10 @@ internal sealed record TlsRejection(
 {
     public static TlsRejection Of(EndPoint? remote, string serverName, Exception fault)
     {
-        if (fault is CertificateRefusedException refused)
-            return new TlsRejection(remote, serverName, fault.Message, refused.HasCertificate ? refused : null);
-
         // Only the innermost exception has a useful message.
-        while (fault.InnerException is { } inner)
-            fault = inner;
-        return new TlsRejection(remote, serverName, fault.Message);
+        Exception cause = fault.GetBaseException();
+        CertificateRefusedException? shown =
+            cause is CertificateRefusedException { HasCertificate: true } refused ? refused : null;
+        return new TlsRejection(remote, serverName, cause.Message, shown);
     }
 }

@@ -27,7 +27,7 @@ internal sealed class PasswordLane : IDisposable
     private static readonly TimeSpan PromptInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan TellingMin = TimeSpan.FromMilliseconds(10);
 
-    private readonly BlockingCollection<Work> _prompt = new(PromptBurst);
+    private readonly BlockingCollection<Work> _prompt = [with(PromptBurst)];
     private readonly BlockingCollection<Work> _waiting;
     private readonly Lock _lock = new();
     private readonly TimeProvider _time;
@@ -50,7 +50,7 @@ internal sealed class PasswordLane : IDisposable
         _time = time ?? TimeProvider.System;
         (_burst, _promptAllowance, _allowanceAt) = (burst, burst, _time.GetTimestamp());
         _nobodys = $"$2a${cost:00}$" + new string('.', 53);
-        _waiting = new BlockingCollection<Work>(threads * waitingPerThread);
+        _waiting = [with(threads * waitingPerThread)];
         for (int index = 0; index < threads; index++)
             new Thread(RunAtLowPriority) { IsBackground = true, Name = $"passwords-{index}" }.Start();
         new Thread(RunPromptly) { IsBackground = true, Name = "passwords" }.Start();

@@ -21,7 +21,7 @@ internal sealed class SettingRows
         _leaseSum = SumOf(reader, StoreBucket.Lease);
         foreach (StoreBucket bucket in StoreBuckets.All.Except([StoreBucket.Key, StoreBucket.Lease]))
         {
-            Dictionary<byte[], byte[]> rows = _rows[bucket] = new(KeyEquality.Instance);
+            Dictionary<byte[], byte[]> rows = _rows[bucket] = [with(KeyEquality.Instance)];
             reader.ForEach(bucket, (key, value) => rows[key.ToArray()] = value.ToArray());
         }
     }

@@ -108,7 +108,7 @@ internal static class DuplicateKeys
 
     private sealed class Writes
     {
-        public HashSet<ReadOnlyMemory<byte>> Puts { get; } = new(new SameBytes());
+        public HashSet<ReadOnlyMemory<byte>> Puts { get; } = [with(new SameBytes())];
 
         public List<(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> End)> Deletes { get; } = [];
 

@@ -13,7 +13,7 @@ public sealed class V2Keys
     private const string Root = "/1";
 
     // Includes directories, because removing one also removes its contents.
-    private readonly SortedDictionary<string, Node> _nodes = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, Node> _nodes = [with(StringComparer.Ordinal)];
 
     /// <summary>How many keys there are, without directories.</summary>
     public int Count => _nodes.Values.Count(static node => !node.IsDirectory);

@@ -7,7 +7,7 @@ namespace Kv.Store.Watching;
 internal sealed class PendingTotal
 {
     private readonly Lock _lock = new();
-    private readonly Dictionary<byte[], int> _holders = new(ReferenceEqualityComparer.Instance);
+    private readonly Dictionary<byte[], int> _holders = [with(ReferenceEqualityComparer.Instance)];
     private long _cost;
     private long _events;
 

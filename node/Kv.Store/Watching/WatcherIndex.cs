@@ -8,7 +8,7 @@ internal sealed class WatcherIndex(IHistory history, WatchLimits limits)
 {
     private const int SmallRevisionBytes = 1024;
 
-    private readonly Dictionary<byte[], WatchedRange> _single = new(KeyEquality.Instance);
+    private readonly Dictionary<byte[], WatchedRange> _single = [with(KeyEquality.Instance)];
     private readonly RangeTree _ranges = new();
     private readonly List<WatchedRange> _found = [];
     private List<WatchGroup> _staged = [];

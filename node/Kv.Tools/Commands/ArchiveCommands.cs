@@ -60,7 +60,11 @@ public sealed class ArchiveCommands
             (int exit, bool isEmpty) =
                 await _source.ReadAsync(parsed, folder => ListAsync(parsed, folder, cancellationToken));
             if (isEmpty && !_job.IsRepeatable(parsed))
-                await _job.Error.WriteLineAsync("found nothing to restore in this folder; check --from");
+            {
+                await _job.Error.WriteLineAsync(
+                    "found nothing to restore in this folder; check --from", CancellationToken.None);
+            }
+
             return exit;
         });
 
@@ -160,7 +164,7 @@ public sealed class ArchiveCommands
             outcome = $"the restored cluster {chosen.ClusterId:x} begins at revision {revision}";
             return new ReplayedFile(replay.SourceSize) { Origin = archive.OriginOf(point, result), Options = chosen };
         }));
-        await _job.Error.WriteLineAsync(outcome);
+        await _job.Error.WriteLineAsync(outcome, CancellationToken.None);
         return result;
     }
 

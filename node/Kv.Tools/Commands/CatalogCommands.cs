@@ -65,7 +65,7 @@ internal sealed class CatalogCommands(JobCommand job, IBackupFormats? formats)
             if (isPaged)
                 return await job.ReportAsync(parsed, PageOf(entries));
             if (entries.Count == 0)
-                await job.Error.WriteLineAsync($"found no snapshots in {store.UrlOf(folder)}");
+                await job.Error.WriteLineAsync($"found no snapshots in {store.UrlOf(folder)}", CancellationToken.None);
             CatalogEntry? newest = entries.Max(Comparer<CatalogEntry>.Create(CatalogEntry.CompareByAge));
             if (parsed.GetValue(after) is null) // A part of the folder may lack the newest snapshot.
                 await catalog.FindLaterChangeAsync(newest, clusterId: null, token);

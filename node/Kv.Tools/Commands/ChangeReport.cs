@@ -48,9 +48,9 @@ internal sealed class ChangeReport(KeyHistory history, TextWriter error)
     /// <param name="since">In Unix milliseconds.</param>
     public async Task SearchAsync(TimelineWindow window, long since, Replay replay, CancellationToken token)
     {
-        await error.WriteLineAsync($"The {window}.");
+        await error.WriteLineAsync($"The {window}.", CancellationToken.None);
         foreach (string skipped in await history.AddAsync(window, since, replay, token))
-            await error.WriteLineAsync(skipped);
+            await error.WriteLineAsync(skipped, CancellationToken.None);
         IsSound &= !history.HasMetDamage && window.Damage is null;
     }
 

@@ -74,7 +74,8 @@ internal sealed class HistoryCommand(
         }
         catch (CommandFailedException failure)
         {
-            await error.WriteLineAsync($"The cluster may have later writes than the archive: {failure.Message}.");
+            await error.WriteLineAsync(
+                $"The cluster may have later writes than the archive: {failure.Message}.", CancellationToken.None);
             return new RestoreTarget();
         }
     }

@@ -50,7 +50,8 @@ internal sealed class JobCommand(TextWriter output, TextWriter error)
             }
             catch (Exception fault) when (Explain(fault, cancellationToken) is { } text)
             {
-                await (command is ServiceCommand ? Log : error).WriteLineAsync($"Error: {text}");
+                await (command is ServiceCommand ? Log : error).WriteLineAsync(
+                    $"Error: {text}", CancellationToken.None);
                 WriteMessage(parsed, SnapshotJson.Of(SnapshotError.Of(fault, text)));
                 return ExitError;
             }

@@ -45,7 +45,8 @@ internal sealed class LostWritesCommand(JobCommand job, ArchiveSource source, Fu
         var report = new ChangeReport(history, job.Error);
         await job.Error.WriteLineAsync(parsed.GetValue(_after) is null
             ? $"The new site has the cluster {clusterId} up to revision {after}."
-            : $"These are the writes of the cluster {clusterId} after revision {after}.");
+            : $"These are the writes of the cluster {clusterId} after revision {after}.",
+            CancellationToken.None);
         await report.NoteAsync(archive.Contents.NewestLoss?.Message);
 
         long searched = after;
@@ -59,7 +60,8 @@ internal sealed class LostWritesCommand(JobCommand job, ArchiveSource source, Fu
 
         AsOfOption.Warn(folder.Store, job.Error);
         await job.Error.WriteLineAsync(
-            windows is [.., var last] ? DescribeEnd(last) : "The archive no longer has the log of that cluster.");
+            windows is [.., var last] ? DescribeEnd(last) : "The archive no longer has the log of that cluster.",
+            CancellationToken.None);
         bool hasRestored = await NoteRestoresAsync(archive, clusterId);
         int exit = await report.PrintAsync(table => print(parsed, table));
         if (windows.Length == 0)
@@ -67,7 +69,8 @@ internal sealed class LostWritesCommand(JobCommand job, ArchiveSource source, Fu
         if (history.Changes.Count == 0 && !hasRestored)
         {
             await job.Error.WriteLineAsync(
-                SealOf(windows[^1]) is null ? "No writes are missing up to that moment." : "No writes are missing.");
+                SealOf(windows[^1]) is null ? "No writes are missing up to that moment." : "No writes are missing.",
+                CancellationToken.None);
         }
 
         return exit;

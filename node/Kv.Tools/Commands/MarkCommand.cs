@@ -74,7 +74,11 @@ internal sealed class MarkCommand(JobCommand job, ArchiveSource source, IBackupF
             mark = await TrySignAsync(parsed, mark, folder.Url);
         bool stops = parsed.GetValue(_dry) ? marker.Stops(mark) : await marker.WriteAsync(mark, token);
         if (!stops && mark.ReplacedBy is not null)
-            await job.Error.WriteLineAsync($"Warning: the mark only warns, because {Explain(marker, mark)}.");
+        {
+            await job.Error.WriteLineAsync(
+                $"Warning: the mark only warns, because {Explain(marker, mark)}.", CancellationToken.None);
+        }
+
         return stops;
     }
 

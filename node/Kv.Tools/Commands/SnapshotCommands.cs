@@ -68,7 +68,11 @@ internal sealed class SnapshotCommands(JobCommand job, IBackupFormats? formats, 
                 await RequireFreeAsync(storage, options.OwnerUid, cancellationToken);
             TakenSnapshot taken = await new SnapshotTaker(storage, options).RunAsync(cancellationToken);
             if (taken.Endpoint is null)
-                await job.Error.WriteLineAsync($"{taken.Location} is from an earlier attempt; nothing new was stored");
+            {
+                await job.Error.WriteLineAsync(
+                    $"{taken.Location} is from an earlier attempt; nothing new was stored", CancellationToken.None);
+            }
+
             return ResultOf(taken);
         });
     }
@@ -113,7 +117,7 @@ internal sealed class SnapshotCommands(JobCommand job, IBackupFormats? formats, 
         {
             using IObjectStore store = Open(parsed, at, _store, out SnapshotStorage storage);
             if (!job.IsRepeatable(parsed) && await storage.FindAsync(cancellationToken) is null)
-                await job.Error.WriteLineAsync($"there is no snapshot at {storage.Location}");
+                await job.Error.WriteLineAsync($"there is no snapshot at {storage.Location}", CancellationToken.None);
             try
             {
                 if (await storage.DeleteAsync(ReadOwner(parsed), cancellationToken))

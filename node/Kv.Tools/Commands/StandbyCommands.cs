@@ -59,7 +59,7 @@ internal sealed class StandbyCommands(JobCommand job, IDisk disk, ArchiveSource 
                 TimeSpan pause = await follower.StepAsync(stop);
                 StandbyStatus status = follower.Status with { Rights = null };
                 if (logged != (status.State, status.Problem, status.Seal))
-                    await job.Log.WriteLineAsync(SnapshotJson.Of(status));
+                    await job.Log.WriteLineAsync(SnapshotJson.Of(status), CancellationToken.None);
                 logged = (status.State, status.Problem, status.Seal);
                 CollectIfGrown();
                 await Task.Delay(pause, stop);

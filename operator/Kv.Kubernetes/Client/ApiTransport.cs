@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text.Json;
 using k8s.Autorest;
+using Kv.Client.Tls;
 using Kv.Kubernetes.Configuration;
 using Kv.Kubernetes.Json;
 using Kv.Kubernetes.Metrics;
@@ -168,7 +169,9 @@ internal sealed class ApiTransport(
             // The exception is wrapped so that its message names the cause. Callers log only the message, and the
             // message of .NET merely refers to the inner exception.
             throw new HttpRequestException(
-                exception.HttpRequestError, $"the connection to {_host} failed: {cause.Message}", cause);
+                exception.HttpRequestError,
+                $"the connection to {_host} failed: {HandshakeFaults.CauseOf(cause).Message}",
+                cause);
         }
         finally
         {

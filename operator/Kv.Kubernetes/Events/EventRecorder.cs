@@ -106,7 +106,7 @@ public sealed class EventRecorder : IAsyncDisposable
             left -= rune.Utf8SequenceLength;
             if (left < 0)
                 break;
-            text.Append(rune.ToString());
+            text.Append(rune);
         }
 
         return text.Append(Dots).ToString();

@@ -40,7 +40,7 @@ public sealed class MetricsExporter : IDisposable
         lock (_observing)
         {
             var before = _observed;
-            _observed = new HashSet<Gauge.Child>(before.Count);
+            _observed = [with(before.Count)];
             try
             {
                 _listener.RecordObservableInstruments();

@@ -71,5 +71,5 @@ internal static class JsonPaths
     public static JsonArray CopyOf(IEnumerable<JsonNode> items) => ArrayOf(items, each => each.DeepClone());
 
     public static JsonArray ArrayOf<T>(IEnumerable<T> items, Func<T, JsonNode?> convert) =>
-        new([.. items.Select(convert)]);
+        [.. items.Select(convert)];
 }

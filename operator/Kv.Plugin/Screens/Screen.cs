@@ -97,10 +97,10 @@ internal sealed class Screen(TextWriter output, TextReader input, int width, boo
     /// else.</summary>
     public async Task ConfirmAsync(string name, CancellationToken cancellationToken)
     {
-        await output.WriteAsync($"To go on, type the cluster's name ({name}): ");
+        await output.WriteAsync($"To go on, type the cluster's name ({name}): ", CancellationToken.None);
         string? typed = await Task.Run(input.ReadLine, cancellationToken).WaitAsync(cancellationToken);
         if (Console.IsInputRedirected || typed is null)
-            await output.WriteLineAsync();
+            await output.WriteLineAsync(CancellationToken.None);
         if (typed?.Trim() == name)
             return;
         throw new PluginException(typed is null

@@ -86,7 +86,7 @@ public sealed class TrialCommand
         {
             if (!await plane.IsOneClusterAsync().WaitAsync(cancellationToken))
             {
-                await error.WriteLineAsync("The endpoints belong to different clusters.");
+                await error.WriteLineAsync("The endpoints belong to different clusters.", CancellationToken.None);
                 return 1;
             }
 
@@ -99,24 +99,26 @@ public sealed class TrialCommand
 
             if (parsed.GetValue(_fillOnly) || await plane.OpenAsync(cancellationToken) is not { } revision)
             {
-                await error.WriteLineAsync("The store has been used. Use a new one, because it will be compacted.");
+                await error.WriteLineAsync(
+                    "The store has been used. Use a new one, because it will be compacted.", CancellationToken.None);
                 return 1;
             }
 
             TrialResult result = await new Trial(plane, options).RunAsync(revision, cancellationToken);
             cancellationToken.ThrowIfCancellationRequested();
-            await output.WriteAsync(result.ToString());
+            await output.WriteAsync(result.ToString(), CancellationToken.None);
             return 0;
         }
         catch (Exception fault) when (
             fault is RpcException or OperationCanceledException && cancellationToken.IsCancellationRequested)
         {
-            await error.WriteLineAsync("The trial was interrupted.");
+            await error.WriteLineAsync("The trial was interrupted.", CancellationToken.None);
             return 1;
         }
         catch (RpcException fault)
         {
-            await error.WriteLineAsync($"The store failed while a trial was prepared: {fault.Status.Detail}");
+            await error.WriteLineAsync(
+                $"The store failed while a trial was prepared: {fault.Status.Detail}", CancellationToken.None);
             return 1;
         }
     }

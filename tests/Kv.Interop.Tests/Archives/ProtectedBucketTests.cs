@@ -61,7 +61,7 @@ public sealed class ProtectedBucketTests(MinioServer server) : IClassFixture<Min
         Assert.Equal(await ReadKeysAsync(_tool.Endpoint), await ReadKeysAsync($"{restored.Url}"));
 
         // The Job of a KvRestore has the source's rights, and must not wait for the cluster's later writes.
-        Dictionary<string, string> job = new(_source.UnionBy(_restore, each => each.Key));
+        Dictionary<string, string> job = [with(_source.UnionBy(_restore, each => each.Key))];
         job["KV_CLUSTER_REVISION"] = "99";
         Assert.Contains("has reached revision 99", (await RunAsync(job, steps[1])).MustSucceed().Output, Ordinal);
         MustFail(await RestoreAsync($"--newest-in {_bucket.Snapshots}"), "monday.db was hidden");

@@ -8,8 +8,8 @@ public sealed class MetricsPage
     private static readonly HttpClient Client = new();
     private static readonly string[] Suffixes = ["_bucket", "_sum", "_count"];
 
-    private readonly Dictionary<string, double> _series = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, string> _types = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, double> _series = [with(StringComparer.Ordinal)];
+    private readonly Dictionary<string, string> _types = [with(StringComparer.Ordinal)];
 
     /// <summary>Values, keyed by the series name and labels as scraped.</summary>
     public IReadOnlyDictionary<string, double> Series => _series;

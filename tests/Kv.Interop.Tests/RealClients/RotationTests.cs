@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using Etcdserverpb;
 using Grpc.Core;
 using Kv.Client;

@@ -17,7 +17,7 @@ public sealed class SessionPlayer(
     private readonly Dictionary<string, string> _names =
         new(known ?? new Dictionary<string, string>(), StringComparer.Ordinal) { ["TMP"] = folder };
 
-    private readonly Dictionary<string, RunningCommand> _running = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, RunningCommand> _running = [with(StringComparer.Ordinal)];
     private readonly List<string> _blocks = [];
 
     private IReadOnlyDictionary<string, string> Environment { get; } =

@@ -181,7 +181,7 @@ public sealed class S3Tests(ITestOutputHelper output)
         return node;
     }
 
-    private static JsonElement Json(ProgramRun run) => JsonDocument.Parse(run.Output).RootElement;
+    private static JsonElement Json(ProgramRun run) => JsonElement.Parse(run.Output);
 
     /// <summary>Retries as a Job does.</summary>
     private static async Task<ProgramRun> TryAsync(Func<Task<ProgramRun>> run)

@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using Kv.Interop.Tests.Clusters;
 using Kv.Interop.Tests.Processes;
 using Kv.Testing;

@@ -11,7 +11,7 @@ public abstract class WellBehavedClient(SingleConnection connection, TimeSpan in
     private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(150);
 
     private readonly CancellationTokenSource _stuck = new();
-    private readonly SortedDictionary<string, int> _setbacks = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, int> _setbacks = [with(StringComparer.Ordinal)];
     private int _progressCount;
 
     public SingleConnection Connection => connection;

@@ -9,7 +9,7 @@ public sealed class Placeholders
     private const string RepeatKey = "$b64_repeat";
 
     private readonly Dictionary<string, string> _values;
-    private readonly Dictionary<string, string> _recorded = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, string> _recorded = [with(StringComparer.Ordinal)];
 
     public Placeholders(int minor)
     {

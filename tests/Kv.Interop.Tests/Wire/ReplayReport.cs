@@ -8,7 +8,7 @@ public sealed class ReplayReport
 {
     private const int ShownMax = 12;
 
-    private readonly Dictionary<string, int> _excluded = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, int> _excluded = [with(StringComparer.Ordinal)];
     private readonly List<string> _differences = [];
     private int _compared;
 

@@ -12,10 +12,10 @@ public static class Varying
     // Client-chosen lease IDs in the recording are below this. Server-chosen ones are random 63-bit numbers.
     private const long ClientsLeaseMax = 1_000_000_000_000;
 
-    private static readonly HashSet<string> Names = new(StringComparer.Ordinal)
-    {
+    private static readonly HashSet<string> Names =
+    [
         "raft_term", "raftTerm", "raftIndex", "raftAppliedIndex", "dbSize", "dbSizeInUse", "token",
-    };
+    ];
 
     /// <summary>Makes two answers comparable by <see cref="object.Equals(object?)"/>.</summary>
     public static void Settle(IMessage expected, IMessage actual, bool hashVaries)

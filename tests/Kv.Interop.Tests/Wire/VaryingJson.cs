@@ -13,10 +13,10 @@ public static class VaryingJson
     // Client-chosen lease IDs in the recording have fewer digits. Server-chosen ones are random 63-bit numbers.
     private const int ServersLeaseDigitsMin = 12;
 
-    private static readonly HashSet<string> Names = new(StringComparer.Ordinal)
-    {
+    private static readonly HashSet<string> Names =
+    [
         "raft_term", "raftTerm", "raftIndex", "raftAppliedIndex", "dbSize", "dbSizeInUse", "token",
-    };
+    ];
 
     /// <summary>Returns a copy with all varying values masked.</summary>
     public static JsonNode? Settled(JsonNode? node, string path, bool hashVaries) => node switch

@@ -83,6 +83,6 @@ public sealed class DirectoryCheckTests
         string data = Directory.GetDirectories(directory.Path, "*.etcd").Single();
         (int exit, string output, string error) = NodeCommandsTests.Run("check", "--data-dir", data, "-w", "json");
         Assert.Matches(exit == 0 ? "^$" : "^A member of three or more voters repairs .* first.$", error);
-        return (exit, [.. JsonDocument.Parse(output).RootElement.EnumerateArray()]);
+        return (exit, [.. JsonElement.Parse(output).EnumerateArray()]);
     }
 }

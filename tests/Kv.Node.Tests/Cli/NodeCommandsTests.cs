@@ -165,6 +165,6 @@ public sealed class NodeCommandsTests
     {
         (int exit, string output, string error) = Run(arguments);
         Assert.Equal((0, ""), (exit, error));
-        return JsonDocument.Parse(output).RootElement;
+        return JsonElement.Parse(output);
     }
 }

@@ -9,11 +9,11 @@ namespace Kv.Node.Tests.Configuration;
 public sealed class FlagSourcesTests
 {
     // No settings of the node, files that are read, and DNS lookups: those stand in the transcripts.
-    private static readonly HashSet<string> Others = new(StringComparer.Ordinal)
-    {
+    private static readonly HashSet<string> Others =
+    [
         "auth-token", "config-file", "peer-cert-file", "peer-key-file", "peer-trusted-ca-file", "version",
         "discovery-srv", "discovery-srv-name",
-    };
+    ];
 
     private static readonly Dictionary<string, string> Values = new(StringComparer.Ordinal)
     {

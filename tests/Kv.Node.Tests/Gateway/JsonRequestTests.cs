@@ -220,7 +220,7 @@ public sealed class JsonRequestTests
     {
         foreach (string line in File.ReadLines(Path.Combine(SourceFolder(), "../../fixtures/wire/api-3.7.1.jsonl")))
         {
-            JsonElement fields = JsonDocument.Parse(line).RootElement;
+            var fields = JsonElement.Parse(line);
             bool isPlain = fields.TryGetProperty("request", out JsonElement request)
                 && !request.GetRawText().Contains('$', StringComparison.Ordinal);
             if (isPlain && GatewayRoutes.Find(fields.GetProperty("path").GetString()!) is { } route)

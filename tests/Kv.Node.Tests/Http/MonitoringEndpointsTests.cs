@@ -210,7 +210,7 @@ public sealed class MonitoringEndpointsTests : IDisposable
 
     private static Dictionary<int, JsonElement> Recordings() =>
         File.ReadAllLines(Path.Combine(SourceFolder(), "http-3.7.1.jsonl"))
-            .Select(line => JsonDocument.Parse(line).RootElement)
+            .Select(line => JsonElement.Parse(line))
             .ToDictionary(line => line.GetProperty("n").GetInt32());
 
     private static string SourceFolder([CallerFilePath] string path = "") => Path.GetDirectoryName(path)!;

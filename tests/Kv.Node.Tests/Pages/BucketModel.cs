@@ -5,9 +5,9 @@ namespace Kv.Node.Tests.Pages;
 /// <summary>A reference model of a bucket's contents.</summary>
 internal sealed class BucketModel
 {
-    public SortedDictionary<byte[], byte[]> Values { get; } = new(ByteOrder.Instance);
+    public SortedDictionary<byte[], byte[]> Values { get; } = [with(ByteOrder.Instance)];
 
-    public SortedDictionary<byte[], BucketModel> Buckets { get; } = new(ByteOrder.Instance);
+    public SortedDictionary<byte[], BucketModel> Buckets { get; } = [with(ByteOrder.Instance)];
 
     public ulong Sequence { get; set; }
 

@@ -16,7 +16,7 @@ public sealed partial class PeerHttpHandlerTests : IAsyncLifetime
     private const int MessageFromRemoved = 35;
 
     private static readonly JsonElement[] Lines =
-        [.. RecordedPeer.Lines("peer-direct-3.7.1.jsonl").Select(line => JsonDocument.Parse(line).RootElement)];
+        [.. RecordedPeer.Lines("peer-direct-3.7.1.jsonl").Select(line => JsonElement.Parse(line))];
 
     private static readonly ulong Cluster = ulong.Parse(
         Lines[0].GetProperty("cluster_id").GetString()!, CultureInfo.InvariantCulture);

@@ -45,7 +45,7 @@ public sealed class SnapshotCatalogTests : IDisposable
             string after = $"--after={seen.LastOrDefault()}";
             NodeCommandsTests.Run("snapshot", "list", $"--in={Url}", after, $"--message-file={_folder["page"]}");
             Assert.InRange(new FileInfo(_folder["page"]).Length, 100, 4096);
-            JsonElement page = JsonDocument.Parse(await File.ReadAllTextAsync(_folder["page"])).RootElement;
+            var page = JsonElement.Parse(await File.ReadAllTextAsync(_folder["page"]));
             seen.AddRange(page.GetProperty("entries").EnumerateArray().Select(each => $"{each.GetProperty("path")}"));
             more = page.GetProperty("more").GetBoolean();
         }

@@ -29,7 +29,7 @@ public sealed class SnapshotTakerTests : IAsyncLifetime
         (int exit, string output, string error) = Take("me");
 
         Assert.Equal((0, ""), (exit, error));
-        JsonElement answer = JsonDocument.Parse(output).RootElement;
+        var answer = JsonElement.Parse(output);
         byte[] kept = File.ReadAllBytes(Target);
         Assert.Equal(_member.File, kept);
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, new FileInfo(Target).UnixFileMode);
@@ -62,8 +62,8 @@ public sealed class SnapshotTakerTests : IAsyncLifetime
         Assert.Equal(0, exit);
         Assert.Equal(1, _member.SnapshotCount + _other.SnapshotCount);
         Assert.Equal(
-            JsonDocument.Parse(first).RootElement.GetProperty("sha256").GetString(),
-            JsonDocument.Parse(output).RootElement.GetProperty("sha256").GetString());
+            JsonElement.Parse(first).GetProperty("sha256").GetString(),
+            JsonElement.Parse(output).GetProperty("sha256").GetString());
 
         (exit, _, string error) = Take("somebody-else");
         Assert.Equal(1, exit);

@@ -5,7 +5,7 @@ namespace Kv.Node.Tests.Store;
 /// <summary>A fake set of leases that records the attached keys.</summary>
 internal sealed class FakeLeases : ILeaseAttachments
 {
-    private readonly SortedDictionary<byte[], long> _attached = new(new BytesOrder());
+    private readonly SortedDictionary<byte[], long> _attached = [with(new BytesOrder())];
 
     public HashSet<long> Known { get; } = [];
 

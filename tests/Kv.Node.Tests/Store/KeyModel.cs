@@ -6,7 +6,7 @@ namespace Kv.Node.Tests.Store;
 /// deliberately differs from the real index, so the two are unlikely to share a bug.</summary>
 internal sealed class KeyModel
 {
-    private readonly SortedDictionary<byte[], List<Generation>> _keys = new(new BytesOrder());
+    private readonly SortedDictionary<byte[], List<Generation>> _keys = [with(new BytesOrder())];
 
     public IEnumerable<byte[]> Keys => _keys.Keys;
 

@@ -9,7 +9,7 @@ internal sealed class TestLane : ILane, IDisposable
 {
     private const int WaitingMax = 100_000;
 
-    private readonly BlockingCollection<Action> _work = new(WaitingMax);
+    private readonly BlockingCollection<Action> _work = [with(WaitingMax)];
     private readonly Thread _thread;
 
     public TestLane()

@@ -74,13 +74,29 @@ public sealed class ClientTlsTests
     {
         await using SecuredServer caller = await SecuredServer.StartAsync(Peers);
         await using SecuredServer stranger = await SecuredServer.StartAsync(["--peer-client-cert-auth", .. Peers[1..]]);
-        var refused = await Assert.ThrowsAnyAsync<AuthenticationException>(() =>
-            HandshakeAsync(stranger, caller.Tls.PeerCalls!));
-        Assert.Contains("x509: certificate signed by unknown authority", refused.Message);
 
-        refused = await Assert.ThrowsAnyAsync<AuthenticationException>(() =>
-            HandshakeAsync(caller, caller.Tls.PeerCalls!, host: "m2.example.com"));
-        Assert.Contains("not valid for m2.example.com", refused.Message);
+        Assert.Contains("x509: certificate signed by unknown authority", await RefusalAsync(stranger, "127.0.0.1"));
+        Assert.Contains("not valid for m2.example.com", await RefusalAsync(caller, "m2.example.com"));
+
+        async Task<string> RefusalAsync(SecuredServer server, string host)
+        {
+            using var http = new HttpClient(
+                PeerHttp.CreateSockets(WaitTimeout, _ => caller.Tls.PeerCalls!.OptionsForAsync(host)));
+            Task<string> call = http.GetStringAsync(server.Notes.Address);
+            return (await Assert.ThrowsAsync<HttpRequestException>(() => call)).Message;
+        }
+    }
+
+    [Fact]
+    public async Task A_tool_says_why_it_rejects_a_certificate()
+    {
+        await using SecuredServer server = await SecuredServer.StartAsync();
+        using ClientChannel channel = server.Channel(authority: new TestAuthority());
+
+        RpcException refused = await Assert.ThrowsAsync<RpcException>(async () =>
+            await new Notes.NotesClient(channel).EchoAsync(new Note()));
+
+        Assert.Contains("x509: certificate signed by unknown authority", refused.Status.Detail);
     }
 
     [Fact]
@@ -136,13 +152,12 @@ public sealed class ClientTlsTests
 
     /// <summary>Connects and reads one byte, because a TLS 1.3 client learns only on its first read that it was
     /// rejected.</summary>
-    private static async Task<SslProtocols> HandshakeAsync(
-        SecuredServer server, ClientTls calls, string host = "127.0.0.1")
+    private static async Task<SslProtocols> HandshakeAsync(SecuredServer server, ClientTls calls)
     {
         using var client = new TcpClient();
         await client.ConnectAsync(IPAddress.Loopback, server.Notes.Port);
         await using var stream = new SslStream(client.GetStream());
-        await stream.AuthenticateAsClientAsync(await calls.OptionsForAsync(host));
+        await stream.AuthenticateAsClientAsync(await calls.OptionsForAsync("127.0.0.1"));
         await stream.WriteAsync("GET / HTTP/1.1\r\nHost: a\r\n\r\n"u8.ToArray());
         byte[] first = new byte[4];
         await stream.ReadExactlyAsync(first).AsTask().WaitAsync(WaitTimeout);

@@ -73,6 +73,27 @@ public sealed class SentCertificatesTests
         Assert.Equal("welcome", await peer.GetStringAsync(server.Notes.Address));
     }
 
+    /// <summary>The check runs inside OpenSSL's handshake. If a failed signature check stayed in OpenSSL's error queue,
+    /// it would end a handshake that waits for its next message.</summary>
+    [Theory]
+    [InlineData("RSA")]
+    [InlineData("ECDSA")]
+    public async Task A_CA_with_the_right_name_and_another_key_does_not_end_a_slow_handshake(string keyType)
+    {
+        DraftKey NewKey() => keyType == "RSA" ? DraftKey.Rsa(2048) : DraftKey.P256();
+        CertificateDraft right = OldRoot.Issue("issuing", NewKey()).AsAuthority();
+        CertificateDraft wrong = OldRoot.Issue("issuing", NewKey()).AsAuthority();
+        await using SecuredServer server = await StartAsync(
+            [Leaf with { Signer = right.Key }, wrong, right], "--peer-trusted-ca-file", "ca.crt");
+        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        await socket.ConnectAsync(IPAddress.Loopback, server.Notes.Port);
+        await using var stream = new SslStream(new TricklingStream(socket));
+
+        await stream.AuthenticateAsClientAsync(await server.Tls.PeerCalls!.OptionsForAsync("127.0.0.1"));
+
+        Assert.True(stream.IsAuthenticated);
+    }
+
     [Theory]
     [InlineData("peer")]
     [InlineData("tool")]
@@ -149,12 +170,18 @@ public sealed class SentCertificatesTests
         await using SslStream stream = await server.ConnectAsync(options =>
         {
             options.AllowTlsResume = false;
-            options.RemoteCertificateValidationCallback = (_, _, chain, _) =>
+            options.RemoteCertificateValidationCallback = (_, leaf, chain, _) =>
             {
-                received = [.. chain!.ChainPolicy.ExtraStore];
+                received = [(X509Certificate2)leaf!, .. chain!.ChainPolicy.ExtraStore];
                 return received.Length > 0;
             };
         });
         return [.. received.Select(each => $"{each.Subject} {each.Issuer}")];
+    }
+
+    private sealed class TricklingStream(Socket socket) : NetworkStream(socket)
+    {
+        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
+            base.ReadAsync(buffer[..Math.Min(1, buffer.Length)], cancellationToken);
     }
 }

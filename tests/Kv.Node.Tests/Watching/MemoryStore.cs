@@ -11,7 +11,7 @@ namespace Kv.Node.Tests.Watching;
 internal sealed class MemoryStore : IHistory
 {
     private readonly List<Change> _changes = [];
-    private readonly SortedDictionary<string, KeyValue> _live = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, KeyValue> _live = [with(StringComparer.Ordinal)];
     private readonly List<Change> _changing = [];
     private long _lastGiven;
 

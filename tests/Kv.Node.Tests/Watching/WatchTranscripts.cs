@@ -12,7 +12,7 @@ public sealed class WatchTranscripts
 {
     private readonly MemoryStore _store = new();
     private readonly QueueLane _lane = new();
-    private readonly SortedDictionary<string, WatchClient> _streams = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, WatchClient> _streams = [with(StringComparer.Ordinal)];
     private readonly HashSet<string> _paused = [];
     private WatchHub? _hub;
     private TimeSpan _now;

@@ -113,7 +113,7 @@ public sealed class RevocationTests : IDisposable
 
         open.World.Auth = null;
         open.Api.Remove<V1Pod>("demo-0");
-        await open.World.StepUntilAsync(() => open.Api.All<V1Pod>().Any());
+        await open.World.StepUntilAsync(() => open.Api.All<V1Pod>().Count > 0);
         Assert.True(open.IsRevoked(old));
     }
 

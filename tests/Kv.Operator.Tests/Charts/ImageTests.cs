@@ -142,7 +142,7 @@ public sealed partial class ImageTests(BuiltImages images) : IClassFixture<Built
 
         Assert.Equal("CycloneDX", (string?)sbom["bomFormat"]);
         Assert.All(
-            locks["dependencies"]!["net10.0"]!.AsObject().Where(each =>
+            locks["dependencies"]!["net11.0"]!.AsObject().Where(each =>
                 each.Value!["resolved"] is not null && !each.Key.StartsWith("Microsoft.", StringComparison.Ordinal)),
             each => Assert.Contains($"pkg:nuget/{each.Key}@{each.Value!["resolved"]}", listed));
         if (name != "node")

@@ -8,7 +8,7 @@ namespace Kv.Operator.Tests.Reconciling;
 /// catches up on a relist, as after a 410.</summary>
 public sealed class LaggingObjects(MemoryApi api) : IClusterObjects
 {
-    private readonly SortedDictionary<string, object> _objects = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, object> _objects = [with(StringComparer.Ordinal)];
     private readonly LiveObjects _live = new(api);
     private int _seen;
     private int _arrived;

@@ -13,8 +13,8 @@ namespace Kv.Operator.Tests.Reconciling;
 /// kubelet removes them.</summary>
 public sealed class MemoryApi(CallFaultInjector faults, TimeProvider clock) : IKubernetesClient
 {
-    private readonly Dictionary<object, byte[]> _json = new(ReferenceEqualityComparer.Instance);
-    private SortedDictionary<string, object> _objects = new(StringComparer.Ordinal);
+    private readonly Dictionary<object, byte[]> _json = [with(ReferenceEqualityComparer.Instance)];
+    private SortedDictionary<string, object> _objects = [with(StringComparer.Ordinal)];
     private List<(string Key, object? Object)> _journal = [];
     private long _version;
     private int _uid;

@@ -149,7 +149,7 @@ public sealed class RepairTests
         await harness.RunAsync(minutes: 1);
         harness.Kubelet.Frozen.Add("demo-0");
         harness.Change(cluster => cluster.Spec.Hibernated = null);
-        await harness.StepUntilAsync(() => harness.Api.All<V1Pod>().Any());
+        await harness.StepUntilAsync(() => harness.Api.All<V1Pod>().Count > 0);
 
         Start(harness, "demo-0", new StartStatus(StartPhase.Waiting, Bytes: 0, IsAdvancing: false));
         harness.Restores.Ask("one", new RestoreOrigin { Survivor = new() });

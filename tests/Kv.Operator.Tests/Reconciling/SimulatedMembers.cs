@@ -127,9 +127,9 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
     {
         var copy = new SimulatedMembers(itsApi, itsFate)
         {
-            Data = new Dictionary<string, ulong>(Data),
-            _views = new Dictionary<ulong, string>(_views),
-            _writes = new Dictionary<string, (ulong, long)>(_writes),
+            Data = [with(Data)],
+            _views = [with(_views)],
+            _writes = [with(_writes)],
             _lastWrite = _lastWrite,
             Revision = Revision,
             Lines = [.. Lines],

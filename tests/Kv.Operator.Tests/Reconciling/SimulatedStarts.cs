@@ -17,7 +17,7 @@ public sealed class SimulatedStarts(MemoryApi api, SimulatedMembers cluster)
     /// <summary>Whether the next restored cluster starts under the seal of a promotion.</summary>
     public bool SealsSuccessor { get; set; }
 
-    public void CopyFrom(SimulatedStarts other) => _filled = new Dictionary<string, long>(other._filled);
+    public void CopyFrom(SimulatedStarts other) => _filled = [with(other._filled)];
 
     public bool IsFilled(string member) => _filled.ContainsKey(cluster.ClaimOf(member)?.Uid() ?? "");
 

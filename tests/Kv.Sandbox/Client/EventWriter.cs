@@ -9,7 +9,7 @@ internal sealed class EventWriter(SandboxClient client, string component)
 {
     private const int RememberedMax = 1000;
 
-    private readonly Dictionary<string, (string Path, int Count)> _reported = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (string Path, int Count)> _reported = [with(StringComparer.Ordinal)];
     private readonly Lock _lock = new();
     private int _number;
 

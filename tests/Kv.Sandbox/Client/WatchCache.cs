@@ -51,7 +51,7 @@ internal sealed class WatchCache(SandboxClient client, string path, Action onCha
     {
         JsonObject list = await client.GetAsync(path, cancellationToken);
         string kind = (list.Text("kind") ?? "").Replace("List", "", StringComparison.Ordinal);
-        HashSet<string> present = new(StringComparer.Ordinal);
+        HashSet<string> present = [with(StringComparer.Ordinal)];
         foreach (JsonObject item in list.Items("items"))
         {
             // A real server omits kind and apiVersion from list items.

@@ -16,7 +16,7 @@ internal sealed class Progress(IAnsiConsole console, SandboxCluster cluster, Sto
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
 
-    private readonly HashSet<string> _shown = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _shown = [with(StringComparer.Ordinal)];
 
     /// <summary>Prints events until all clusters are ready.</summary>
     /// <exception cref="TimeoutException">They were not ready in time; the message gives their state.</exception>

@@ -23,7 +23,7 @@ internal sealed record LocalImage(string Reference, string Program)
 /// a registry.</summary>
 internal sealed class ImageTable
 {
-    private readonly Dictionary<string, LocalImage> _images = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, LocalImage> _images = [with(StringComparer.Ordinal)];
 
     /// <summary>Adds an image. A reference without a tag matches every tag.</summary>
     public ImageTable Add(string reference, string program) => Add(new LocalImage(reference, program));

@@ -48,7 +48,7 @@ internal sealed class LocalKubelet : IAsyncDisposable
     /// <summary>Starts new pods, updates running ones and stops deleted ones.</summary>
     public Task RunRoundAsync()
     {
-        HashSet<string> present = new(StringComparer.Ordinal);
+        HashSet<string> present = [with(StringComparer.Ordinal)];
         foreach (JsonObject pod in _pods.All)
         {
             string uid = pod.Text("metadata", "uid") ?? "";

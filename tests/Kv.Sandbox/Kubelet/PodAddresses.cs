@@ -8,7 +8,7 @@ internal sealed class PodAddresses(SandboxNetwork network)
     private const int HostsPerNet = 254;
     private const int NetsMax = 120;
 
-    private readonly HashSet<string> _used = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _used = [with(StringComparer.Ordinal)];
     private readonly Lock _lock = new();
     private int _last;
 

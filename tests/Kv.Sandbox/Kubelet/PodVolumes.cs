@@ -12,7 +12,7 @@ internal sealed class PodVolumes(SandboxClient client, JsonObject pod, string di
     private const string DataLink = "..data";
     private const long TokenSeconds = 3600;
 
-    private readonly Dictionary<string, string> _written = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, string> _written = [with(StringComparer.Ordinal)];
     private JsonObject? _current;
 
     private string Space => pod.Text("metadata", "namespace") ?? "";
@@ -24,7 +24,7 @@ internal sealed class PodVolumes(SandboxClient client, JsonObject pod, string di
         return volume.Text("hostPath", "path") ?? ClaimPaths.GetValueOrDefault(name) ?? Path.Combine(directory, name);
     }
 
-    private Dictionary<string, string> ClaimPaths { get; } = new(StringComparer.Ordinal);
+    private Dictionary<string, string> ClaimPaths { get; } = [with(StringComparer.Ordinal)];
 
     /// <summary>Prepares all volumes. Returns an error message, or null on success.</summary>
     public async Task<string?> PrepareAsync(CancellationToken cancellationToken)
@@ -87,7 +87,7 @@ internal sealed class PodVolumes(SandboxClient client, JsonObject pod, string di
             : [volume];
         if (volume["emptyDir"] is not null || volume["hostPath"] is not null)
             return null;
-        SortedDictionary<string, byte[]> files = new(StringComparer.Ordinal);
+        SortedDictionary<string, byte[]> files = [with(StringComparer.Ordinal)];
         foreach (JsonObject source in sources)
         {
             if (await ReadAsync(source, files, cancellationToken) is { } fault)

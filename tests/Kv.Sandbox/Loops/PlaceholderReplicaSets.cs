@@ -8,15 +8,18 @@ namespace Kv.Sandbox.Loops;
 /// reads it to decide that a release is ready. It owns no pods and is replaced when the template changes.</summary>
 internal sealed class PlaceholderReplicaSets(SandboxClient client)
 {
-    public static JsonArray OwnedBy(JsonObject deployment) => new(new JsonObject
-    {
-        ["apiVersion"] = "apps/v1",
-        ["kind"] = "Deployment",
-        ["name"] = deployment.Text("metadata", "name"),
-        ["uid"] = deployment.Text("metadata", "uid"),
-        ["controller"] = true,
-        ["blockOwnerDeletion"] = true,
-    });
+    public static JsonArray OwnedBy(JsonObject deployment) =>
+    [
+        new JsonObject
+        {
+            ["apiVersion"] = "apps/v1",
+            ["kind"] = "Deployment",
+            ["name"] = deployment.Text("metadata", "name"),
+            ["uid"] = deployment.Text("metadata", "uid"),
+            ["controller"] = true,
+            ["blockOwnerDeletion"] = true,
+        },
+    ];
 
     /// <param name="hash">The current template's hash.</param>
     /// <param name="count">The number of pods with that template.</param>

@@ -12,7 +12,7 @@ internal sealed class SchedulerLoop(
     EventWriter events)
 {
     // Recent bindings that the cache does not show yet.
-    private readonly Dictionary<string, string> _placed = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, string> _placed = [with(StringComparer.Ordinal)];
 
     public async Task RunRoundAsync(CancellationToken cancellationToken)
     {

@@ -10,7 +10,7 @@ internal sealed class Workload(SimulatedWorld world, int client, int keys)
     private const double LongValueChance = 0.2;
     private const int LongValueMost = 2000;
 
-    private readonly Dictionary<string, StoredValue> _seen = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, StoredValue> _seen = [with(StringComparer.Ordinal)];
     private int _values;
 
     /// <summary>The highest revision that this client has seen.</summary>

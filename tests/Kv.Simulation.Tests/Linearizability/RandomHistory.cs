@@ -9,7 +9,7 @@ internal sealed class RandomHistory(Random random, int clients, int keys)
 {
     private readonly History _history = new();
     private readonly List<(Operation Operation, Answer? Answer)> _pending = [];
-    private readonly SortedDictionary<string, StoredValue> _keys = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, StoredValue> _keys = [with(StringComparer.Ordinal)];
     private long _revision = 1;
     private long _now;
     private int _values;

@@ -105,7 +105,7 @@ internal sealed class Influence
             if (step is not Step.Put { Lease: not 0 } put)
                 continue;
             if (!_keysOfLeases.TryGetValue(put.Lease, out HashSet<string>? keys))
-                _keysOfLeases[put.Lease] = keys = new HashSet<string>(StringComparer.Ordinal);
+                _keysOfLeases[put.Lease] = keys = [with(StringComparer.Ordinal)];
             keys.Add(put.Key);
         }
     }
@@ -139,7 +139,7 @@ internal sealed class Influence
         foreach (string key in WrittenBy(request))
         {
             if (!_deciders.TryGetValue(key, out HashSet<string>? deciders))
-                _deciders[key] = deciders = new HashSet<string>(StringComparer.Ordinal);
+                _deciders[key] = deciders = [with(StringComparer.Ordinal)];
             deciders.UnionWith(request.If.Select(static condition => condition.Key));
             deciders.Remove(key);
         }

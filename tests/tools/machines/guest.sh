@@ -55,8 +55,8 @@ power_on() {
     for disk in root ext4 xfs unsynced; do drives+=(-drive "file=$disk.img,format=raw,if=virtio"); done
     for port in "${ports[@]}" "$shell_port"; do network+=,hostfwd=tcp:127.0.0.1:$port-:$port; done
     : > console.log
-    nice qemu-system-x86_64 -accel tcg -smp 1 -m 2G -nodefaults -display none -no-reboot -serial file:console.log \
-        -kernel "$tree/vmlinuz" -initrd "$tree/initrd.img" "${drives[@]}" -nic "$network" \
+    nice qemu-system-x86_64 -accel tcg -cpu Nehalem -smp 1 -m 2G -nodefaults -display none -no-reboot \
+        -serial file:console.log -kernel "$tree/vmlinuz" -initrd "$tree/initrd.img" "${drives[@]}" -nic "$network" \
         -append 'root=/dev/vda rw console=ttyS0 loglevel=4 mitigations=off systemd.journald.forward_to_console' &
     emulator=$!
     wait_for "the guest to boot" grep -q 'login:' console.log

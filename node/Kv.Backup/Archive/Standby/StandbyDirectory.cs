@@ -64,7 +64,11 @@ public sealed class StandbyDirectory(IDisk disk, string dataDirectory) : IDispos
             if (attempt == 300)
                 throw new CommandFailedException($"another process uses {Root}; stop 'archive follow' first");
             if (attempt == 0)
-                await notices.WriteLineAsync($"waiting for another process to leave {Root}; stop 'archive follow'");
+            {
+                await notices.WriteLineAsync(
+                    $"waiting for another process to leave {Root}; stop 'archive follow'", CancellationToken.None);
+            }
+
             await Task.Delay(TimeSpan.FromMilliseconds(100), cancellationToken);
         }
     }

@@ -42,7 +42,8 @@ internal sealed class SnapshotSourceSelector : IDisposable
                     throw;
                 IEnumerable<Uri> silent = options.Endpoints.Where((_, index) => answers[index].HasTimedOut);
                 await options.Log.WriteLineAsync(
-                    $"waiting for a response from {string.Join(',', silent)}; a member without a quorum gives none");
+                    $"waiting for a response from {string.Join(',', silent)}; a member without a quorum gives none",
+                    CancellationToken.None);
             }
         }
     }

@@ -61,7 +61,8 @@ public sealed class SnapshotTaker(SnapshotStorage storage, TakeOptions options)
             catch (Exception fault) when (IsTransient(fault) && attempt < options.AttemptsMax)
             {
                 await options.Log.WriteLineAsync(
-                    $"attempt {attempt} of {options.AttemptsMax} with {source.Endpoint} failed: {fault.Message}");
+                    $"attempt {attempt} of {options.AttemptsMax} with {source.Endpoint} failed: {fault.Message}",
+                    CancellationToken.None);
             }
         }
     }
@@ -127,7 +128,7 @@ public sealed class SnapshotTaker(SnapshotStorage storage, TakeOptions options)
         if (doubt is not null && !attempt.IsLast && TimeProvider.System.GetElapsedTime(start) < options.RetakeWithin)
             throw new UnconfirmedException(doubt);
         if (doubt is not null)
-            await options.Log.WriteLineAsync($"the snapshot is kept as unconfirmed: {doubt}");
+            await options.Log.WriteLineAsync($"the snapshot is kept as unconfirmed: {doubt}", CancellationToken.None);
         return new SnapshotLabel(options.OwnerUid, "", latest.Revision, 0)
         {
             IsUnconfirmed = doubt is not null,

@@ -8,7 +8,7 @@ internal sealed class Journal
 
     private readonly Queue<string> _faults = new();
     private readonly Queue<(Exchange Exchange, Server Member)> _operations = new();
-    private readonly SortedDictionary<string, long> _counts = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, long> _counts = [with(StringComparer.Ordinal)];
 
     public string Counts => string.Join('\n', _counts.Select(each => $"{each.Value,10} {each.Key}"));
 

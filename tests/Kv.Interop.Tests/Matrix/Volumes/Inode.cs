@@ -9,7 +9,7 @@ internal sealed class Inode(bool isDirectory)
 
     public bool IsDirectory => isDirectory;
 
-    public SortedDictionary<string, Inode> Children { get; } = new(StringComparer.Ordinal);
+    public SortedDictionary<string, Inode> Children { get; } = [with(StringComparer.Ordinal)];
 
     public Dictionary<int, Block> Blocks { get; private set; } = [];
 

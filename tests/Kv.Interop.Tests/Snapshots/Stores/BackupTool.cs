@@ -47,7 +47,7 @@ internal sealed class BackupTool(StoreServer server) : IAsyncDisposable
         return (await ProgramRun.StartAsync("age-keygen", ["-y", file])).MustSucceed().Output.Trim();
     }
 
-    public static JsonElement Json(ProgramRun run) => JsonDocument.Parse(run.MustSucceed().Output).RootElement;
+    public static JsonElement Json(ProgramRun run) => JsonElement.Parse(run.MustSucceed().Output);
 
     public static void MustFail(ProgramRun run, string error) =>
         Assert.True(run.ExitCode == 1 && run.Errors.Contains(error, StringComparison.Ordinal), run.ToString());

@@ -26,7 +26,7 @@ public sealed class GoogleMock : StoreServer
 
     private readonly RSA _key = RSA.Create(2048);
     private readonly Lock _lock = new();
-    private readonly SortedDictionary<string, Upload> _objects = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, Upload> _objects = [with(StringComparer.Ordinal)];
     private readonly List<Upload> _uploads = []; // the index is the ID and the generation
     private WebApplication _site = null!;
 

@@ -115,6 +115,6 @@ internal static class ApplyPatch
                 result.Add(element?.DeepClone());
         }
 
-        return new JsonArray([.. result]);
+        return [.. result];
     }
 }

@@ -11,7 +11,7 @@ internal sealed class FieldSet
 {
     private const string Self = ".";
 
-    private readonly SortedDictionary<string, FieldSet> _children = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, FieldSet> _children = [with(StringComparer.Ordinal)];
 
     public bool IsMember { get; private set; }
 

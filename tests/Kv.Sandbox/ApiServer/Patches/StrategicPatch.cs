@@ -93,7 +93,7 @@ internal static class StrategicPatch
                 result.Add(merged);
         }
 
-        return new JsonArray([.. result]);
+        return [.. result];
     }
 
     private static void RemoveValues(JsonObject target, string name, JsonNode? values)

@@ -105,7 +105,7 @@ internal sealed class SchemaValidator(string root)
     {
         if (schema.ListType == "atomic")
             return;
-        HashSet<string> seen = new(StringComparer.Ordinal);
+        HashSet<string> seen = [with(StringComparer.Ordinal)];
         foreach ((int index, JsonNode? item) in list.Index())
         {
             JsonNode? key = item;

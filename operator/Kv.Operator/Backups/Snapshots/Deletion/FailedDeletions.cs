@@ -27,7 +27,7 @@ internal sealed class FailedDeletions(ISnapshotEvents events, TimeProvider clock
             if (reason is "DeletionFailed" or "DeletionBlocked")
             {
                 Array.ForEach([.. _failures.Keys], DropExpired);
-                _failures.TryAdd(cluster, new(StringComparer.Ordinal));
+                _failures.TryAdd(cluster, [with(StringComparer.Ordinal)]);
                 _failures[cluster][about.Name()] = new Failure(message, clock.GetUtcNow());
             }
             else if (reason is "SnapshotDeleted" or "SnapshotRetained" or "DeletionWaiting")
