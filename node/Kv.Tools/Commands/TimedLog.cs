@@ -9,5 +9,7 @@ internal sealed class TimedLog(TextWriter output, TimeProvider clock) : TextWrit
 
     public override void Write(char value) => output.Write(value);
 
-    public override void WriteLine(string? value) => output.WriteLine($"{clock.GetUtcNow():u} {value}");
+    public override void WriteLine(string? value) => WriteLine(value.AsSpan());
+
+    public override void WriteLine(ReadOnlySpan<char> buffer) => output.WriteLine($"{clock.GetUtcNow():u} {buffer}");
 }

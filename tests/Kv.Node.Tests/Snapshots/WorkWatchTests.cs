@@ -47,9 +47,9 @@ public sealed class WorkWatchTests
 
         public Task NextLine() => (_written = new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
 
-        public override Task WriteLineAsync(string? value)
+        public override Task WriteLineAsync(ReadOnlyMemory<char> buffer, CancellationToken cancellationToken = default)
         {
-            Last = value;
+            Last = buffer.ToString();
             _written?.SetResult();
             return Task.CompletedTask;
         }
