@@ -1,14 +1,15 @@
 using System.CommandLine;
 using System.Text.RegularExpressions;
 using Google.Protobuf;
+using Grpc.Core;
 using Kv.Backup;
 using Kv.Ctl.Parsing;
 using Kv.Primitives;
 
 namespace Kv.Tools.Commands;
 
-/// <summary>The <c>archive undo</c> command, which gives the keys of a prefix their old values in a running cluster.
-/// </summary>
+/// <summary>The <c>archive undo</c> command, which gives the keys of a prefix their old values in a running cluster,
+/// or brings back a Kubernetes namespace.</summary>
 internal sealed class UndoCommand(JobCommand job, ArchiveSource source, TextWriter output)
 {
     private const int ExitConflicts = 3;
@@ -16,11 +17,17 @@ internal sealed class UndoCommand(JobCommand job, ArchiveSource source, TextWrit
     private readonly ClusterOptions _cluster = new();
     private readonly TargetOptions _targets = new();
 
-    private readonly Option<string> _prefix = new("--prefix")
+    private readonly Option<string?> _prefix = new("--prefix")
     {
-        Description = "the prefix of the keys",
-        Required = true,
+        Description = "the prefix of the keys, or of the API server if several have the namespace",
     };
+
+    private readonly Option<string?> _namespace = new("--kubernetes-namespace")
+    {
+        Description = "bring back the objects of this namespace, by default as they were before its deletion",
+    };
+
+    private readonly Option<bool> _verbose = new("--verbose") { Description = "name each object of the namespace" };
 
     private readonly Option<string?> _match = new("--match")
     {
@@ -41,10 +48,25 @@ internal sealed class UndoCommand(JobCommand job, ArchiveSource source, TextWrit
     {
         var command = new Command("undo", "Gives the keys of a prefix their earlier values in a running cluster")
         {
-            _prefix, _match, _deletes, _apply,
+            _prefix, _namespace, _match, _deletes, _verbose, _apply,
         };
         return job.DefineWithExit(source.AddTo(_cluster.AddTo(_targets.AddTo(command))), (parsed, stop) =>
             new WorkWatch(job.Error, TimeProvider.System).RunAsync(token => RunAsync(parsed, token), stop));
+    }
+
+    private static async Task<T> ExplainingAsync<T>(MemberSession session, Func<Task<T>> call, CancellationToken token)
+    {
+        try
+        {
+            return await call();
+        }
+        catch (RpcException fault) when (!token.IsCancellationRequested)
+        {
+            throw new CommandFailedException(fault.StatusCode == StatusCode.OutOfRange
+                ? $"the cluster cannot be read at the revision of the listing ({fault.Status.Detail}); list the "
+                    + "changes again"
+                : session.Describe(fault));
+        }
     }
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken token)
@@ -52,14 +74,26 @@ internal sealed class UndoCommand(JobCommand job, ArchiveSource source, TextWrit
         var report = new UndoReport(output, Environment.GetEnvironmentVariable(UndoReport.FormatVariable));
         long? applied = TargetOptions.ReadNumber(parsed, _apply, long.MaxValue);
         Func<ByteString, bool> isWanted = ReadFilter(parsed.GetValue(_match));
-        if (_targets.Read(parsed, 0) is { Time: null, Revision: null, Index: null, DeletedKey: null })
+        bool isMomentNamed = _targets.Read(parsed, 0) is not { IsFixed: false, DeletedKey: null };
+        string? space = ReadNamespace(parsed);
+        if (space is null && !isMomentNamed)
             throw new CommandFailedException("name the moment with --to-time, --to-revision or --before-deletion-of");
         ClusterAccess access = _cluster.Read(parsed);
         (MemberSession first, Etcdserverpb.ResponseHeader header) = await MemberSession.OpenAsync(access, token);
-        first.Dispose();
+        IReadOnlyList<ControlPlane> planes;
+        using (first)
+        {
+            var store = KeyReader.Of(first, revision: 0, token);
+            planes = space is null
+                ? []
+                : await ExplainingAsync(first, () => ControlPlane.FindAsync(store, parsed.GetValue(_prefix)), token);
+        }
+
+        RestoreTarget target = _targets.Read(parsed, header.ClusterId);
+        if (space is not null && !isMomentNamed)
+            target = ControlPlane.BeforeDeletion(target, planes, space);
 
         // Search for the deletion only up to the compared revision, so that --apply finds the same one as the listing.
-        RestoreTarget target = _targets.Read(parsed, header.ClusterId);
         long known = Math.Min(applied ?? long.MaxValue, header.Revision);
         target = target with { ClusterRevision = known, DeletedBy = known };
         if (ArchiveSource.ReadEarlier() is { } earlier)
@@ -68,26 +102,56 @@ internal sealed class UndoCommand(JobCommand job, ArchiveSource source, TextWrit
         long revision = await source.TryOutAsync(parsed, async (folder, replay) =>
         {
             ArchiveReader archive = await source.OpenAsync(parsed, folder, target, access, token);
-            RestorePoint point = await archive.ReplayAsync(target, replay, token);
-            report.Begin(point);
+            report.Begin(await archive.ReplayAsync(target, replay, token));
 
             // Read the revision again: the cluster may have compacted the first one during the replay.
             (MemberSession session, header) = await MemberSession.OpenAsync(access, token);
             using (session)
             {
-                var options = new UndoOptions(parsed.GetRequiredValue(_prefix).ToBytes(), compared ?? header.Revision)
+                var old = KeyReader.Of(replay.Store.Parts.Kv);
+                long at = compared ?? header.Revision;
+                return await ExplainingAsync(session, () => UndoAsync(old, session, at), token);
+            }
+        });
+        report.End(revision, isWritten: applied is not null);
+        return report.HasConflicts ? ExitConflicts : 0;
+
+        async Task<long> UndoAsync(KeyReader old, MemberSession session, long at)
+        {
+            if (space is null)
+            {
+                var options = new UndoOptions(parsed.GetValue(_prefix)!.ToBytes(), at)
                 {
                     IsWanted = isWanted,
                     DeletesNew = parsed.GetValue(_deletes),
                     Writes = applied is not null,
                 };
-                await new PrefixUndo(replay.Store.Parts.Kv, session, options).RunAsync(report.Add, token);
-                return options.Revision;
+                await new PrefixUndo(old, session, options).RunAsync(report.Add, token);
+                return at;
             }
-        });
-        report.End(revision, isWritten: applied is not null);
-        return report.HasConflicts ? ExitConflicts : 0;
+
+            ControlPlane plane = await ControlPlane.ChooseAsync(planes, old, space);
+            var live = KeyReader.Of(session, at, token);
+            NamespacePlan plan = await NamespacePlan.ReadAsync(plane, space, old, live, isMomentNamed);
+            if (applied is not null)
+                await NamespaceWriter.Of(old, session, token).WriteAsync(plan);
+            report.Add(plane, plan.Objects, parsed.GetValue(_verbose));
+            return at;
+        }
     }
+
+    /// <returns>Null if the undo is for a prefix.</returns>
+    private string? ReadNamespace(ParseResult parsed) => parsed.GetValue(_namespace) switch
+    {
+        null when parsed.GetValue(_prefix) is null =>
+            throw new CommandFailedException("name the keys with --prefix or --kubernetes-namespace"),
+        null => null,
+        _ when parsed.GetValue(_match) is not null || parsed.GetValue(_deletes) => throw new CommandFailedException(
+            "--kubernetes-namespace selects the keys and deletes none, so it takes neither --match nor --delete-new"),
+        var name when name == "" || !name.All(each => each is (>= 'a' and <= 'z') or (>= '0' and <= '9') or '-') =>
+            throw new CommandFailedException($"--kubernetes-namespace must be the name of a namespace, not '{name}'"),
+        var name => name,
+    };
 
     private static Func<ByteString, bool> ReadFilter(string? pattern)
     {

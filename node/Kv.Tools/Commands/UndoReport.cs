@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Kv.Backup;
@@ -10,6 +11,7 @@ namespace Kv.Tools.Commands;
 /// <code>
 /// {"point":{"timeline":1,"revision":7,...}}
 /// {"action":"create","key":"/a/1"}                         the key is escaped as in the text, without the quotes
+/// {"kind":"secrets","objects":{"create":1},"text":"..."}   for a namespace, each line has its text for a person
 /// {"comparedRevision":9,"written":false,"counts":{"create":1}}
 /// </code></summary>
 internal sealed class UndoReport(TextWriter output, string? format)
@@ -18,7 +20,9 @@ internal sealed class UndoReport(TextWriter output, string? format)
     /// reject an unknown flag.</summary>
     public const string FormatVariable = "KV_UNDO_OUTPUT";
 
-    private readonly SortedDictionary<UndoAction, long> _counts = [];
+    private const int NotesMax = 10;
+
+    private readonly SortedDictionary<Enum, long> _counts = [];
 
     private readonly bool _isJson = format switch
     {
@@ -27,7 +31,8 @@ internal sealed class UndoReport(TextWriter output, string? format)
         _ => throw new CommandFailedException($"{FormatVariable} must be text or json, not '{format}'"),
     };
 
-    public bool HasConflicts => _counts.ContainsKey(UndoAction.Conflict) || _counts.ContainsKey(UndoAction.TooLarge);
+    public bool HasConflicts => _counts.Keys.Any(each =>
+        each is UndoAction.Conflict or UndoAction.TooLarge or ObjectFate.Conflict or ObjectFate.Vanished);
 
     public void Begin(RestorePoint point) =>
         output.WriteLine(_isJson ? $"{{\"point\":{SnapshotJson.Of(point)}}}" : $"# back to {SnapshotJson.Of(point)}");
@@ -41,35 +46,72 @@ internal sealed class UndoReport(TextWriter output, string? format)
             : $"{WordOf(action)} {quoted}");
     }
 
+    /// <summary>Prints the objects of a namespace: a line for each kind, and one for each object that has a note.
+    /// </summary>
+    /// <param name="namesAll">Whether every object gets a line.</param>
+    public void Add(ControlPlane plane, IReadOnlyList<LostObject> objects, bool namesAll)
+    {
+        Print(new JsonObject { ["prefix"] = plane.Prefix }, $"In the control plane with the prefix {plane.Prefix}:");
+        int width = objects.Max(each => each.Kind.Length);
+        foreach (IGrouping<string, LostObject> kind in objects.GroupBy(each => each.Kind))
+        {
+            SortedDictionary<Enum, long> counts = [];
+            foreach (LostObject lost in kind)
+            {
+                counts[lost.Fate] = counts.GetValueOrDefault(lost.Fate) + 1;
+                _counts[lost.Fate] = _counts.GetValueOrDefault(lost.Fate) + 1;
+            }
+
+            Print(
+                new JsonObject { ["kind"] = kind.Key, ["objects"] = ToJson(counts) },
+                $"  {kind.Key.PadRight(width)}  {ToText(counts)}");
+        }
+
+        // A lost volume matters most, and its claim is the only object that comes back with a note.
+        LostObject[] named = [.. objects.Where(each => namesAll || each.Note is not null).OrderBy(each => each.Fate)];
+        int shown = namesAll ? named.Length : NotesMax;
+        foreach (LostObject lost in named.Take(shown))
+        {
+            Print(
+                new JsonObject { ["object"] = $"{lost.Kind}/{lost.Name}", ["fate"] = WordOf(lost.Fate) },
+                $"{WordOf(lost.Fate)} {lost.Kind}/{lost.Name}{(lost.Note is null ? "" : $": {lost.Note}")}");
+        }
+
+        if (named.Length > shown)
+            Print([], $"and {named.Length - shown} more; --verbose names each object");
+    }
+
     /// <param name="revision">The revision of the cluster that was compared.</param>
     public void End(long revision, bool isWritten)
     {
         if (_isJson)
         {
-            var counts = new JsonObject();
-            foreach ((UndoAction action, long count) in _counts)
-                counts[WordOf(action)] = count;
+            JsonObject counts = ToJson(_counts);
             var end = new JsonObject { ["comparedRevision"] = revision, ["written"] = isWritten, ["counts"] = counts };
             output.WriteLine(end.ToJsonString());
             return;
         }
 
-        string summary = _counts.Count == 0
-            ? "no key differs"
-            : string.Join(", ", _counts.Select(each => $"{each.Value} {WordOf(each.Key)}"));
+        string summary = ToText(_counts);
         output.WriteLine(isWritten
             ? $"# done: {summary}"
             : $"# {summary}. Nothing was written. To write it, add --apply={revision}");
     }
 
-    private static string WordOf(UndoAction action) => action switch
+    private static string WordOf(Enum action) => JsonNamingPolicy.KebabCaseLower.ConvertName(action.ToString());
+
+    private static string ToText(SortedDictionary<Enum, long> counts) => counts.Count == 0
+        ? "no key differs"
+        : string.Join(", ", counts.Select(each => $"{each.Value} {WordOf(each.Key)}"));
+
+    private static JsonObject ToJson(SortedDictionary<Enum, long> counts) =>
+        [.. counts.Select(each => KeyValuePair.Create(WordOf(each.Key), (JsonNode?)each.Value))];
+
+    // Any client of the store can choose the names, so control characters are escaped.
+    private void Print(JsonObject facts, string text)
     {
-        UndoAction.Create => "create",
-        UndoAction.Update => "update",
-        UndoAction.Delete => "delete",
-        UndoAction.KeepNew => "keep-new",
-        UndoAction.LeaseEnded => "lease-ended",
-        UndoAction.TooLarge => "too-large",
-        _ => "conflict",
-    };
+        string escaped = GoString.Quote(text)[1..^1];
+        facts["text"] = escaped;
+        output.WriteLine(_isJson ? facts.ToJsonString() : escaped);
+    }
 }

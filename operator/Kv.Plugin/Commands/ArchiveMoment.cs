@@ -57,6 +57,9 @@ internal sealed record ArchiveMoment(string? Time, long? Revision, string? Delet
             "--to must be latest, a revision, an age such as 10m, or a time with a zone: 2026-01-31T12:00:00Z"),
     };
 
+    /// <summary>Returns no more than the timeline that the command line names, if it names one.</summary>
+    public static ArchiveMoment OfTimeline(Invocation run) => new(null, null, null, run.Of(Line));
+
     /// <summary>Converts a time or an age to a time for a manifest. Returns null if the text is neither.</summary>
     public static string? ParseTime(string text)
     {

@@ -14,8 +14,13 @@ internal static class UndoCommand
 {
     private const int ExitConflicts = 3;
 
-    private static readonly Option<string> Prefix =
-        new("--prefix") { Description = "the prefix of the keys to revert", Required = true };
+    private static readonly Option<string?> Prefix =
+        Text("--prefix", "the prefix of the keys to revert, or of the API server if several have the namespace");
+
+    private static readonly Option<string?> Space =
+        Text("--kubernetes-namespace", "bring back this namespace, by default as it was before its deletion");
+
+    private static readonly Option<bool> NamesAll = Flag("--verbose", "name each object of the namespace");
 
     private static readonly Option<string?> Match = Text("--match", "only keys that contain this regular expression");
     private static readonly Option<bool> Deletes = Flag("--delete-new", "also delete keys that were created later");
@@ -24,24 +29,33 @@ internal static class UndoCommand
     public static Subcommand It { get; } = Subcommand.Of(
         "undo",
         "Gives the keys of a prefix their earlier values, and keeps all other writes",
-        [Cluster, Prefix, .. ArchiveMoment.Options, Match, Deletes, Prints, Yes, Minutes],
+        [Cluster, Prefix, Space, .. ArchiveMoment.Options, Match, Deletes, NamesAll, Prints, Yes, Minutes],
         RunAsync);
 
     private static async Task<int> RunAsync(Invocation run)
     {
-        if (ArchiveMoment.Read(run) is not { } moment || moment.IsLatest)
+        ArchiveMoment moment = ArchiveMoment.Read(run) ?? ArchiveMoment.OfTimeline(run);
+        string[] flags = [.. SelectKeys(run), .. moment.Flags];
+        if (moment.IsLatest && (run.Of(Space) is null || ArchiveMoment.Read(run) is not null))
             throw new PluginException("name a time or a revision with --to, or a key with --before-deletion-of");
         ArchiveJob job = await ArchiveJob.PrepareAsync(run, "undo");
-        string[] flags =
-        [
-            $"--prefix={run.Of(Prefix)}", $"--match={run.Of(Match) ?? "^"}", $"--delete-new={run.Of(Deletes)}",
-            .. moment.Flags,
-        ];
         if (!run.Of(Prints))
             return await UndoAsync(run, job, flags, moment);
         run.Screen.Raw(job.Build(flags).ToString());
         return 0;
     }
+
+    private static string[] SelectKeys(Invocation run) => (run.Of(Space), run.Of(Prefix)) switch
+    {
+        (null, null) => throw new PluginException("name the keys with --prefix or --kubernetes-namespace"),
+        (null, var prefix) =>
+            [$"--prefix={prefix}", $"--match={run.Of(Match) ?? "^"}", $"--delete-new={run.Of(Deletes)}"],
+        _ when run.Of(Match) is not null || run.Of(Deletes) => throw new PluginException(
+            "--kubernetes-namespace selects the keys and deletes none, so it takes neither --match nor --delete-new"),
+        (var space, null) => [$"--kubernetes-namespace={space}", $"--verbose={run.Of(NamesAll)}"],
+        var (space, prefix) =>
+            [$"--kubernetes-namespace={space}", $"--verbose={run.Of(NamesAll)}", $"--prefix={prefix}"],
+    };
 
     private static async Task<int> UndoAsync(Invocation run, ArchiveJob job, string[] flags, ArchiveMoment moment)
     {
@@ -71,7 +85,7 @@ internal static class UndoCommand
                 $"{Screen.Moment(point.Time("time"))}:");
         }
 
-        Show(run.Screen, listing.Keys);
+        Show(run.Screen, listing.Lines);
         bool hasWrites = listing.Has("create", "update", "delete");
         run.Screen.Line($"{(hasWrites ? "To do" : "Nothing to write")}: {listing.Counts}");
         if (!hasWrites)
@@ -87,9 +101,9 @@ internal static class UndoCommand
                 $"the Job has failed, perhaps after it wrote some keys: {failure}. Run the undo again");
         }
 
-        Show(run.Screen, result.Keys.Except(listing.Keys));
+        Show(run.Screen, result.Lines.Except(listing.Lines));
         run.Screen.Line($"The undo is done: {result.Counts}");
-        return result.Has("conflict", "too-large") ? ExitConflicts : 0;
+        return result.Has("conflict", "too-large", "vanished") ? ExitConflicts : 0;
     }
 
     /// <summary>Returns the archive to try after the cluster's own archive has turned out to lack the moment. Returns
@@ -116,9 +130,9 @@ internal static class UndoCommand
         return (new UndoOutput(log), failure);
     }
 
-    private static void Show(Screen screen, IEnumerable<(string Action, string Key)> keys)
+    private static void Show(Screen screen, IEnumerable<string> lines)
     {
-        foreach ((string action, string key) in keys)
-            screen.Line($"{action} \"{key}\"");
+        foreach (string line in lines)
+            screen.Line(line);
     }
 }

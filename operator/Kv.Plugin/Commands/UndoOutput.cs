@@ -18,10 +18,11 @@ internal sealed class UndoOutput
         string[] lines = log.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         JsonNode?[] parsed = [.. lines.Select(TryParse)];
         Point = parsed.Select(each => each.At("point")).OfType<JsonNode>().FirstOrDefault();
-        Keys =
+        Lines =
         [
-            .. parsed.Where(each => each.At("action") is not null)
-                .Select(each => (each.Text("action"), each.Text("key"))),
+            .. parsed.Select(each =>
+                    each.At("action") is null ? each.Text("text") : $"{each.Text("action")} \"{each.Text("key")}\"")
+                .Where(line => line != ""),
         ];
         _summary = parsed.LastOrDefault(each => each.At("counts") is JsonObject);
         OtherText = string.Join(' ', lines.Where((_, index) => parsed[index] is null).TakeLast(3));
@@ -30,8 +31,9 @@ internal sealed class UndoOutput
     /// <summary>The moment in the archive to which the keys are reverted.</summary>
     public JsonNode? Point { get; }
 
-    /// <summary>The keys that the undo affects, with the action for each. A key is escaped as in a Go string.</summary>
-    public IReadOnlyList<(string Action, string Key)> Keys { get; }
+    /// <summary>What the undo does with each key, or with the objects of a namespace. A key is escaped as in a Go
+    /// string.</summary>
+    public IReadOnlyList<string> Lines { get; }
 
     /// <summary>The last three lines that are not results, such as an error message.</summary>
     public string OtherText { get; }

@@ -45,7 +45,7 @@ internal static class CommandTable
         ("docs/standalone/standby.md", Verification.Test(
             "Kv.Interop.Tests/Archives/StandbyCommandTests.cs",
             "A_switchover_keeps_revisions_history_leases_and_users")),
-        ("docs/backup/undo.md", Verification.Test(
+        ("docs/backup/namespace.md", Verification.Test(
             "Kv.Operator.Tests/RealNodes/NamespaceUndoTests.cs",
             "A_deleted_namespace_comes_back_with_its_contents")),
         ("docs/migrate/bitnami.md", Verification.Test(

@@ -9,24 +9,17 @@ using Kv.Testing;
 namespace Kv.Operator.Tests.RealNodes;
 
 /// <summary>Archives the store of the real Kubernetes itself, deletes a namespace, and follows
-/// docs/backup/undo.md.</summary>
+/// docs/backup/namespace.md. Secrets are encrypted at rest.</summary>
 [Kubernetes(KubernetesAttribute.Real)]
 [OutsideGate("ArchiveCommandTests undoes changes to a prefix.")]
 public sealed class NamespaceUndoTests : IDisposable
 {
     private const string Store = "http://127.0.0.1:6479";
 
-    private const string Fill = """
-        kubectl create namespace shop
-        kubectl create -n shop configmap prices --from-literal=apple=3
-        kubectl create -n shop secret generic till --from-literal=code=1234
-        kubectl create -n shop deployment web --image=localhost/none --replicas=0
-        kubectl create -n shop service clusterip web --tcp=80
-        """;
-
     private const string Read = """
-        kubectl get -n shop namespace/shop configmap/prices secret/till deployment/web service/web -o json |
-            jq -c '.items[] | [.metadata.uid, .data, .spec]'
+        kinds=configmaps,secrets,deployments,replicasets,statefulsets,controllerrevisions,pvc,services,tills
+        { kubectl get -n shop $kinds -o json; kubectl get -n shop namespace/shop job/done -o json; } |
+            jq -c '.items[] | [(.metadata | .name, .uid, .ownerReferences), .data, .spec]'
         """;
 
     private readonly TempDirectory _folder = new();
@@ -44,24 +37,34 @@ public sealed class NamespaceUndoTests : IDisposable
             ]);
         try
         {
-            await RunAsync("", Fill);
-            string before = await RunAsync("", Read);
-            string time = await UntilArchivedAsync(status, DateTime.UtcNow);
-            await RunAsync("", "kubectl delete namespace shop --timeout=3m");
-
-            string output = await RunAsync(time, DocCommand.On("docs/backup/undo.md"));
-
-            Assert.Contains("create \"/registry/secrets/shop/till\"", output, StringComparison.Ordinal);
-            Assert.Equal(before, await RunAsync("", Read));
+            await UntilArchivedAsync(status, DateTime.UtcNow);
+            await RunAsync(". tests/Kv.Operator.Tests/RealNodes/fill-shop.sh");
+            string before = await RunAsync(Read);
             await RunAsync(
-                "",
-                "kubectl wait -n shop --for=create serviceaccount/default --timeout=1m",
-                "for i in $(seq 60); do kubectl get -n shop rs -o name | grep web && exit; sleep 1; done; false");
+                "kubectl delete namespace shop --wait=false",
+                "kubectl delete -n default configmap shop",
+                "kubectl wait --for=delete namespace/shop --timeout=3m",
+                "kubectl delete crd tills.shop.example");
+
+            string output = await RunAsync(DocCommand.On("docs/backup/namespace.md"));
+
+            TestContext.Current.TestOutputHelper!.WriteLine(output);
+            Assert.Contains("withheld jobs/endless: it had not finished", output, StringComparison.Ordinal);
+            Assert.Contains("withheld pods/bare: it has no owner", output, StringComparison.Ordinal);
+            Assert.DoesNotContain("its volume", output, StringComparison.Ordinal);
+            await RunAsync(
+                "kubectl wait -n shop --for=create pod/db-0 pod/db-1 --timeout=1m",
+                "kubectl wait -n shop --for=condition=Ready pod/db-0 pod/db-1 --timeout=3m",
+                "kubectl exec -n shop db-0 -- etcdctl get stock --print-value-only | grep -x 7",
+                "helm status -n shop menu",
+                "[ -z \"$(kubectl get -n shop pods -l job-name -o name)\" ]",
+                "[ -z \"$(kubectl get -n default configmap shop --ignore-not-found)\" ]");
+            Assert.Equal(before, await RunAsync(Read));
         }
         finally
         {
             archiver.Kill();
-            await RunAsync("", "kubectl delete namespace shop --ignore-not-found --wait=false");
+            await RunAsync("kubectl delete namespace/shop crd/tills.shop.example --ignore-not-found --wait=false");
         }
     }
 
@@ -73,8 +76,7 @@ public sealed class NamespaceUndoTests : IDisposable
 
     private string Archive => $"file://{_folder["archive"]}";
 
-    /// <returns>The end of the archive, which is after the given time.</returns>
-    private async Task<string> UntilArchivedAsync(Uri status, DateTime time)
+    private async Task UntilArchivedAsync(Uri status, DateTime time)
     {
         using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(3));
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(500));
@@ -84,7 +86,7 @@ public sealed class NamespaceUndoTests : IDisposable
             try
             {
                 if (JsonNode.Parse(await _http.GetStringAsync(status))!["until"] is { } end && (DateTime)end > time)
-                    return (string)end!;
+                    return;
             }
             catch (HttpRequestException)
             {
@@ -93,7 +95,7 @@ public sealed class NamespaceUndoTests : IDisposable
         }
     }
 
-    private Task<string> RunAsync(string time, params string[] commands) => DocShell.RunAsync(
+    private Task<string> RunAsync(params string[] commands) => DocShell.RunAsync(
         commands.Select(command => (command, command)),
         """kv-node() { "$KV_PROGRAM" "$@"; }""",
         new Dictionary<string, string>
@@ -103,7 +105,6 @@ public sealed class NamespaceUndoTests : IDisposable
             ["KV_PROGRAM"] = StoreNode.Program,
             ["ENDPOINT"] = Store,
             ["ARCHIVE"] = Archive,
-            ["TIME"] = time,
         },
         TimeSpan.FromMinutes(5));
 }

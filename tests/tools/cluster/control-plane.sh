@@ -7,6 +7,7 @@ start_control_plane() {
     # Tests inject sidecars with a MutatingAdmissionPolicy, which needs no webhook server.
     daemon kube-apiserver kube-apiserver --etcd-servers "$store" \
         --advertise-address "$gateway" --service-cluster-ip-range "$services" \
+        --encryption-provider-config "$tools/cluster/config/encryption.yaml" \
         --authorization-mode Node,RBAC --client-ca-file "$pki/ca.crt" \
         --tls-cert-file "$pki/api-server.crt" --tls-private-key-file "$pki/api-server.key" \
         --kubelet-preferred-address-types InternalIP --kubelet-certificate-authority "$pki/ca.crt" \

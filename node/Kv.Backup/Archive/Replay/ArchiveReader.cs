@@ -437,7 +437,6 @@ public sealed class ArchiveReader
     private async Task<(TimelineWindow, ulong?)> FindDeletionAsync(
         TimelineWindow[] windows, RestoreTarget target, Replay replay, CancellationToken cancellationToken)
     {
-        ReadOnlyMemory<byte> key = target.DeletedKey!.Value;
         TimelineWindow? later = null;
         foreach (TimelineWindow window in windows.Reverse())
         {
@@ -458,7 +457,7 @@ public sealed class ArchiveReader
                 BaseRecord start = await replay.BeginAsync(window.Timeline, left, _ => { }, cancellationToken);
                 left = left[..Array.IndexOf(left, start)];
                 var deletions =
-                    new DeletionFinder(replay.Store, key, window == windows[^1] ? target.DeletedBy : long.MaxValue);
+                    new DeletionFinder(replay.Store, target, window == windows[^1] ? target.DeletedBy : long.MaxValue);
                 replay.Store.Parts.Kv.Changes = deletions;
                 await replay.RunAsync(start, window.End, store => store.Index >= last, cancellationToken);
                 if (deletions.IndexBefore is { } found)
@@ -467,32 +466,7 @@ public sealed class ArchiveReader
             }
         }
 
-        string text = Encoding.UTF8.GetString(key.Span);
+        string text = Encoding.UTF8.GetString(target.DeletedKey!.Value.Span);
         throw Missing(target, Unreachable($"the archive has no deletion of the key '{text}'"));
-    }
-
-    private sealed class DeletionFinder(ReplayStore store, ReadOnlyMemory<byte> key, long deletedBy) : IChangeSink
-    {
-        /// <summary>The entry before the last deletion so far.</summary>
-        public ulong? IndexBefore { get; private set; }
-
-        public void Publish(long revision, ReadOnlySpan<Change> changes)
-        {
-            foreach (ref readonly Change change in changes)
-            {
-                if (revision <= deletedBy && change.IsDelete && change.Key.Span.SequenceEqual(key.Span))
-                    IndexBefore = store.Index;
-            }
-        }
-
-        public void Restore(long revision)
-        {
-            MvccStore kv = store.Parts.Kv;
-            if (revision <= deletedBy
-                && kv.TryGetAt(key.Span, revision - 1, out _) && !kv.TryGetAt(key.Span, revision, out _))
-            {
-                IndexBefore = store.Index;
-            }
-        }
     }
 }

@@ -1,9 +1,5 @@
 using System.Runtime.CompilerServices;
-using Etcdserverpb;
 using Google.Protobuf;
-using Grpc.Core;
-using Kv.Primitives;
-using Kv.Store;
 using Mvccpb;
 
 namespace Kv.Backup;
@@ -45,13 +41,9 @@ public sealed record UndoOptions(ByteString Prefix, long Revision)
 /// <summary>Compares a prefix in a replayed store with a running cluster, and writes the old values back in the order
 /// in which the keys were created. A key often refers to an older one, and a client such as Kubernetes' garbage
 /// collector deletes it if it sees it first.</summary>
-public sealed class PrefixUndo(MvccStore old, MemberSession cluster, UndoOptions options)
+public sealed class PrefixUndo(KeyReader old, MemberSession cluster, UndoOptions options)
 {
-    private const int PageKeys = 128;
-    private const int PageBytes = 4 << 20;
     private const int WritesMax = 16;
-
-    private readonly KV.KVClient _kv = new(cluster.Channel);
 
     /// <param name="report">Gets each key that differs. A listing is in the order of the keys.</param>
     public async Task RunAsync(Action<UndoAction, ByteString> report, CancellationToken cancellationToken)
@@ -68,13 +60,6 @@ public sealed class PrefixUndo(MvccStore old, MemberSession cluster, UndoOptions
             }
 
             await ReportAsync(0);
-        }
-        catch (RpcException fault) when (!cancellationToken.IsCancellationRequested)
-        {
-            throw new CommandFailedException(fault.StatusCode == StatusCode.OutOfRange
-                ? $"the cluster cannot be read at revision {options.Revision} ({fault.Status.Detail}); list the "
-                    + "changes again"
-                : cluster.Describe(fault));
         }
         finally
         {
@@ -109,20 +94,16 @@ public sealed class PrefixUndo(MvccStore old, MemberSession cluster, UndoOptions
         foreach ((_, ByteString key, long? modified) in puts.OrderBy(each => each.Created))
         {
             KeyValue? now = modified is { } revision ? new() { Key = key, ModRevision = revision } : null;
-            yield return (ReadOld(new() { Key = key }).Kvs[0], now);
+            yield return (await old.GetAsync(key), now);
         }
     }
 
     private async IAsyncEnumerable<(KeyValue? Then, KeyValue? Now)> CompareAsync(
         [EnumeratorCancellation] CancellationToken token)
     {
-        await using IAsyncEnumerator<KeyValue> past =
-            ReadAsync(request => Task.FromResult(ReadOld(request))).GetAsyncEnumerator(token);
-        await using IAsyncEnumerator<KeyValue> live = ReadAsync(request =>
-        {
-            request.Revision = options.Revision;
-            return cluster.CallAsync(call => _kv.RangeAsync(request, call), UndoWriter.CallLimit, token);
-        }).GetAsyncEnumerator(token);
+        await using IAsyncEnumerator<KeyValue> past = ListAsync(old).GetAsyncEnumerator(token);
+        await using IAsyncEnumerator<KeyValue> live =
+            ListAsync(KeyReader.Of(cluster, options.Revision, token)).GetAsyncEnumerator(token);
         (bool hasPast, bool hasLive) = (await past.MoveNextAsync(), await live.MoveNextAsync());
         while (hasPast || hasLive)
         {
@@ -135,32 +116,6 @@ public sealed class PrefixUndo(MvccStore old, MemberSession cluster, UndoOptions
         }
     }
 
-    private async IAsyncEnumerable<KeyValue> ReadAsync(Func<RangeRequest, Task<RangeResponse>> read)
-    {
-        byte[] end = [.. options.Prefix.Span.TrimEnd((byte)0xff)];
-        if (end.Length > 0)
-            end[^1]++;
-        ByteString first = options.Prefix.IsEmpty ? ByteString.CopyFrom(0) : options.Prefix;
-        ByteString last = end.Length == 0 ? ByteString.CopyFrom(0) : ByteString.CopyFrom(end);
-        for ((bool hasMore, long limit) = (true, 2); hasMore;)
-        {
-            RangeResponse page = await read(new RangeRequest { Key = first, RangeEnd = last, Limit = limit });
-            limit = Math.Clamp(limit * PageBytes / (page.CalculateSize() + 1), 1, Math.Min(PageKeys, limit * 4));
-            foreach (KeyValue found in page.Kvs.Where(each => options.IsWanted(each.Key)))
-                yield return found;
-            hasMore = page.More;
-            first = hasMore ? ByteString.CopyFrom([.. page.Kvs[^1].Key, 0]) : first;
-        }
-    }
-
-    private RangeResponse ReadOld(RangeRequest request)
-    {
-        using RangeReply reply = old.Range(request.ToByteArray(), default);
-        if (reply.Error != KvError.None)
-            throw new CommandFailedException($"cannot read the restored keys: {KvErrorTable.Text(reply.Error)}");
-        var page = new RangeResponse { More = reply.More };
-        for (int at = 0; at < reply.KeyCount; at++)
-            page.Kvs.Add(KeyValue.Parser.ParseFrom(reply.KeyValue(at)));
-        return page;
-    }
+    private IAsyncEnumerable<KeyValue> ListAsync(KeyReader store) =>
+        store.ListAsync(options.Prefix).Where(each => options.IsWanted(each.Key));
 }

@@ -1,3 +1,5 @@
+using Google.Protobuf;
+
 namespace Kv.Backup;
 
 /// <summary>The moment to restore. At most one of <see cref="Time"/>, <see cref="Revision"/>, <see cref="Index"/> and
@@ -14,6 +16,10 @@ public sealed record RestoreTarget
 
     /// <summary>Means the moment just before the last deletion of this key.</summary>
     public ReadOnlyMemory<byte>? DeletedKey { get; init; }
+
+    /// <summary>If set, the deletion is that of any of these keys, and counts from its announcement.
+    /// <see cref="DeletedKey"/> then only names the keys in messages.</summary>
+    public AnnouncedDeletion? Announced { get; init; }
 
     /// <summary>The number of the timeline to restore from; null to choose the one that contains the target.</summary>
     public int? Timeline { get; init; }
@@ -46,6 +52,10 @@ public sealed record RestoreTarget
         DeletedBy = earlier.Revision ?? long.MaxValue,
     };
 }
+
+/// <summary>A deletion that a client first announces in the key's value, and carries out later.</summary>
+/// <param name="IsIn">Whether a value has the announcement.</param>
+public sealed record AnnouncedDeletion(IReadOnlyList<ReadOnlyMemory<byte>> Keys, Func<ByteString, bool> IsIn);
 
 /// <summary>The moment that a replay reached, printed as one line of JSON. The operator parses it.</summary>
 /// <param name="Time">The state existed at this time, or just before it.</param>

@@ -69,6 +69,10 @@ internal sealed class UndoWriter(MemberSession cluster, UndoOptions options)
         }
     }
 
+    /// <summary>Whether a smaller transaction could succeed.</summary>
+    public static bool IsBeyondLimits(RpcException fault) =>
+        IsTooLarge(fault) || fault.Status.Detail == TooManyOperations;
+
     private static bool IsTooLarge(RpcException fault) =>
         fault.Status.Detail == KvErrorTable.Text(KvError.RequestTooLarge)
         || fault.Status.Detail.Contains("message larger than max", StringComparison.Ordinal);
@@ -93,7 +97,7 @@ internal sealed class UndoWriter(MemberSession cluster, UndoOptions options)
             if (await TransactAsync(request, token))
                 return true;
         }
-        catch (RpcException fault) when (IsTooLarge(fault) || fault.Status.Detail == TooManyOperations)
+        catch (RpcException fault) when (IsBeyondLimits(fault))
         {
             // The request may fit without the comparisons of the earlier keys.
         }

@@ -67,7 +67,7 @@ public sealed class MemberSession(Uri endpoint, ClusterAccess access) : IDisposa
 
     public void Dispose() => Channel.Dispose();
 
-    internal string Describe(RpcException fault) => fault.StatusCode switch
+    public string Describe(RpcException fault) => fault.StatusCode switch
     {
         _ when Logins.IsDenied(fault) => UserLogin.Denial(endpoint, fault, "the archive").Message,
         StatusCode.Unimplemented => $"{endpoint} is etcd, or a kv-node release that cannot be archived",

@@ -1,0 +1,85 @@
+using System.Text;
+using Google.Protobuf;
+using Kv.Primitives;
+using Mvccpb;
+
+namespace Kv.Backup;
+
+/// <summary>The keys of one Kubernetes API server. An object that belongs to no namespace lacks that part of the key.
+/// <code>
+///   PREFIX/secrets/NAMESPACE/NAME                 a built-in resource
+///   PREFIX/services/specs/NAMESPACE/NAME          Services, and likewise services/endpoints
+///   PREFIX/example.com/widgets/NAMESPACE/NAME     a custom resource, whose group always has a dot
+/// </code></summary>
+/// <param name="Prefix">The API server's <c>--etcd-prefix</c>, with a slash at its end.</param>
+public sealed record ControlPlane(string Prefix)
+{
+    /// <summary>Finds control planes by two namespaces that Kubernetes refuses to delete.</summary>
+    /// <param name="prefix">The only prefix to try; null to search the whole store.</param>
+    public static async Task<IReadOnlyList<ControlPlane>> FindAsync(KeyReader store, string? prefix)
+    {
+        const string Landmark = $"/{Resources.Namespaces}/kube-system";
+        List<ControlPlane> planes = prefix is null
+            ? await store.ListAsync(ByteString.Empty, keysOnly: true)
+                .Select(each => each.Key.ToStringUtf8())
+                .Where(key => key.EndsWith(Landmark, StringComparison.Ordinal))
+                .Select(key => new ControlPlane($"{key[..^Landmark.Length]}/")).ToListAsync()
+            : [new ControlPlane(prefix.Trim('/') is { Length: > 0 } name ? $"/{name}/" : "/")];
+        List<ControlPlane> found = await WithNamespaceAsync(planes, store, "default");
+        return found.Count > 0 ? found : throw new CommandFailedException(prefix is null
+            ? "the cluster holds the keys of no Kubernetes API server"
+            : $"no Kubernetes API server has the prefix {prefix}; leave --prefix out to search for it");
+    }
+
+    /// <summary>Chooses the control plane that had the namespace in a replayed store.</summary>
+    public static async Task<ControlPlane> ChooseAsync(
+        IReadOnlyList<ControlPlane> planes, KeyReader old, string space) =>
+        await WithNamespaceAsync(planes, old, space) switch
+        {
+            [var only] => only,
+            [] => throw new CommandFailedException($"the namespace {space} did not exist at that moment"),
+            var several => throw new CommandFailedException(
+                $"several control planes had a namespace {space}; name yours with --prefix: "
+                + string.Join(", ", several.Take(20).Select(each => each.Prefix))),
+        };
+
+    /// <summary>Returns the moment before the last deletion of a namespace began. Kubernetes first marks the namespace,
+    /// then deletes its objects, and deletes the namespace's own key last.</summary>
+    public static RestoreTarget BeforeDeletion(
+        RestoreTarget target, IReadOnlyList<ControlPlane> planes, string space) =>
+        target with
+        {
+            DeletedKey = Encoding.UTF8.GetBytes($"{(planes is [var only] ? only.Prefix : "*/")}namespaces/{space}"),
+            Announced = new AnnouncedDeletion(
+                [.. planes.Select(each => each.KeyOf(Resources.Namespaces, space).Memory)],
+                value => ObjectFields.Of(value)?.IsBeingDeleted == true),
+        };
+
+    internal ByteString KeyOf(string resource, string rest) => ByteString.CopyFromUtf8($"{Prefix}{resource}/{rest}");
+
+    /// <summary>Returns null if the key has another structure than an object's.</summary>
+    internal (string Resource, string? Namespace, string Name)? Parse(KeyValue stored)
+    {
+        string[] parts = stored.Key.ToStringUtf8()[Prefix.Length..].Split('/');
+        int length = parts[0] == "services" || parts[0].Contains('.') ? 2 : 1;
+        return (parts.Length - length) switch
+        {
+            1 => (string.Join('/', parts[..length]), null, parts[^1]),
+            2 => (string.Join('/', parts[..length]), parts[^2], parts[^1]),
+            _ => null,
+        };
+    }
+
+    private static async Task<List<ControlPlane>> WithNamespaceAsync(
+        IEnumerable<ControlPlane> planes, KeyReader store, string space)
+    {
+        List<ControlPlane> found = [];
+        foreach (ControlPlane plane in planes)
+        {
+            if (await store.GetAsync(plane.KeyOf(Resources.Namespaces, space)) is not null)
+                found.Add(plane);
+        }
+
+        return found;
+    }
+}

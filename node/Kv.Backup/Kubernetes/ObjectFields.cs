@@ -1,0 +1,89 @@
+using System.Text;
+using System.Text.Json;
+using Google.Protobuf;
+using Kv.Wire;
+
+namespace Kv.Backup;
+
+/// <summary>Reads a Kubernetes object, or a part of one, as an API server stores it: as protobuf or as JSON. So each
+/// field is named by both its number and its name.</summary>
+internal readonly struct ObjectFields
+{
+    private readonly ReadOnlyMemory<byte> _protobuf;
+    private readonly JsonElement? _json;
+
+    private ObjectFields(ReadOnlyMemory<byte> protobuf, JsonElement? json) => (_protobuf, _json) = (protobuf, json);
+
+    public ObjectFields Metadata => Part(1, "metadata");
+
+    public ObjectFields Spec => Part(2, "spec");
+
+    public ObjectFields Status => Part(3, "status");
+
+    public string Uid => Metadata.Text(5, "uid");
+
+    public bool IsBeingDeleted => Metadata.All(9, "deletionTimestamp").Count > 0;
+
+    /// <summary>The value of a field that is a string.</summary>
+    public string Value => _json?.ToString() ?? Encoding.UTF8.GetString(_protobuf.Span);
+
+    /// <summary>Returns null if the value is encrypted, or in another format.</summary>
+    public static ObjectFields? Of(ByteString value)
+    {
+        // The prefix is followed by an envelope, whose second field is the object.
+        if (value.Span.StartsWith("k8s\0"u8))
+            return new ObjectFields(value.Memory[4..], json: null).Part(2, "raw");
+        try
+        {
+            return value.Span.StartsWith("{"u8)
+                ? new ObjectFields(default, JsonElement.Parse(value.Span, new() { MaxDepth = 10_000 }))
+                : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Returns an empty part if the field is missing.</summary>
+    public ObjectFields Part(int number, string name) => All(number, name).FirstOrDefault();
+
+    public string Text(int number, string name) => Part(number, name).Value;
+
+    /// <summary>Returns each item of a list, or else the field's only value, if it has one.</summary>
+    public List<ObjectFields> All(int number, string name)
+    {
+        List<ObjectFields> found = [];
+        for (var reader = new ProtoReader(_protobuf.Span); reader.MoveNext();)
+        {
+            if (reader.Field == number)
+                found.Add(new ObjectFields(reader.Slice(_protobuf), json: null));
+        }
+
+        return Property(name) switch
+        {
+            null or { ValueKind: JsonValueKind.Null } => found,
+            { ValueKind: JsonValueKind.Array } list =>
+                [.. list.EnumerateArray().Select(each => new ObjectFields(default, each))],
+            var single => [new ObjectFields(default, single)],
+        };
+    }
+
+    public long Number(int number, string name)
+    {
+        for (var reader = new ProtoReader(_protobuf.Span); reader.MoveNext();)
+        {
+            if (reader.Field == number)
+                return reader.Int64();
+        }
+
+        return Property(name) is { ValueKind: JsonValueKind.Number } json && json.TryGetInt64(out long value)
+            ? value
+            : 0;
+    }
+
+    private JsonElement? Property(string name) =>
+        _json is { ValueKind: JsonValueKind.Object } json && json.TryGetProperty(name, out JsonElement value)
+            ? value
+            : null;
+}

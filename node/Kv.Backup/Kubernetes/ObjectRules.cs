@@ -1,0 +1,101 @@
+using Mvccpb;
+
+namespace Kv.Backup;
+
+/// <summary>Decides by an object's kind and content whether it comes back. <see cref="NamespacePlan"/> then looks at
+/// its owners.</summary>
+internal sealed class ObjectRules(ControlPlane plane, string space, KeyReader old, KeyReader live)
+{
+    private Dictionary<string, string>? _addressHolders;
+
+    /// <param name="fields">Null if the value is encrypted.</param>
+    /// <param name="now">What the key holds in the running cluster.</param>
+    public async Task<(ObjectFate Fate, string? Note)> DecideAsync(LostObject lost, ObjectFields? fields, KeyValue? now)
+    {
+        if (fields?.IsBeingDeleted == true || await IsLeftAsync(lost, fields))
+            return (ObjectFate.Left, null);
+        if (now is not null)
+            return Compare(lost, ObjectFields.Of(now.Value));
+        string? obstacle = (lost.Resource, fields) switch
+        {
+            ("pods", _) => "it has no owner, and its containers are gone; create it again",
+            ("jobs", null) => "it is encrypted, so it may be unfinished, and would run again",
+            ("jobs", { } job) when !HasFinished(job) => "it had not finished, and would repeat its work",
+            (Resources.Services, { } service) => await FindTakenAddressAsync(service),
+            _ => null,
+        };
+        if (obstacle is not null)
+            return (ObjectFate.Withheld, obstacle);
+        return (lost.Resource, fields) is (Resources.Claims, { } claim)
+            ? (ObjectFate.Create, await FindVolumeFaultAsync(claim))
+            : (ObjectFate.Create, null);
+    }
+
+    /// <summary>Decides about an object whose key exists in the running cluster.</summary>
+    public static (ObjectFate Fate, string? Note) Compare(LostObject lost, ObjectFields? now)
+    {
+        if (now?.IsBeingDeleted == true)
+            return (ObjectFate.Withheld, "it is still being deleted; run the undo again when it is gone");
+
+        // Nothing refers to these objects by their UID, so a new one is as good as the old one.
+        bool isReplaceable = lost.Resource is Resources.Namespaces or Resources.Definitions
+            || Resources.IsInEveryNamespace(lost.Resource, lost.Name);
+        return isReplaceable || now is null || lost.Uid is null || lost.Uid == now.Value.Uid
+            ? (ObjectFate.Present, null)
+            : (ObjectFate.Withheld, "a new object has its name; delete that one, and run the undo again");
+    }
+
+    private static bool HasFinished(ObjectFields job) => job.Status.All(1, "conditions")
+        .Exists(each => each.Text(1, "type") is "Complete" or "Failed" && each.Text(2, "status") == "True");
+
+    private static IEnumerable<string> AddressesOf(ObjectFields service) =>
+        service.Spec.All(18, "clusterIPs").Append(service.Spec.Part(3, "clusterIP"))
+            .Where(each => each.Value is not ("" or "None")).Select(each => $"address {each.Value}")
+            .Concat(service.Spec.All(1, "ports").Select(each => each.Number(5, "nodePort"))
+                .Where(port => port > 0).Select(port => $"node port {port}"));
+
+    // Old endpoints would send traffic to addresses that other pods may have by now.
+    private async Task<bool> IsLeftAsync(LostObject lost, ObjectFields? fields) => lost.Resource switch
+    {
+        "events" or "leases" => true,
+        "pods" or "endpointslices" => fields is null || lost.References.Count > 0,
+        Resources.Endpoints =>
+            await old.GetAsync(plane.KeyOf(Resources.Services, $"{space}/{lost.Name}")) is { } service
+            && ObjectFields.Of(service.Value)?.Spec.All(2, "selector") is not [],
+        _ => false,
+    };
+
+    private async Task<string?> FindTakenAddressAsync(ObjectFields service)
+    {
+        if (_addressHolders is null)
+        {
+            _addressHolders = [];
+            await foreach (KeyValue other in live.ListAsync(plane.KeyOf(Resources.Services, "")))
+            {
+                foreach (string address in AddressesOf(ObjectFields.Of(other.Value) ?? default))
+                    _addressHolders[address] = $"{plane.Parse(other)?.Namespace}/{plane.Parse(other)?.Name}";
+            }
+        }
+
+        return AddressesOf(service).FirstOrDefault(_addressHolders.ContainsKey) is { } taken
+            ? $"the Service {_addressHolders[taken]} has taken its {taken}; create it again, or delete that Service "
+                + "and run the undo again"
+            : null;
+    }
+
+    // Such a claim comes back all the same. Without it, a StatefulSet would start on a new, empty volume.
+    private async Task<string?> FindVolumeFaultAsync(ObjectFields claim)
+    {
+        if (claim.Spec.Text(3, "volumeName") is not { Length: > 0 } name)
+            return null;
+        KeyValue? stored = await live.GetAsync(plane.KeyOf(Resources.Volumes, name));
+        ObjectFields volume = (stored is null ? null : ObjectFields.Of(stored.Value)) ?? default;
+        string holder = volume.Spec.Part(4, "claimRef").Text(4, "uid");
+        string? fault = stored is null || volume.IsBeingDeleted ? "was deleted"
+            : holder != "" && holder != claim.Uid ? "belongs to another claim now"
+            : null;
+        return fault is null
+            ? null
+            : $"its volume {name} {fault}, so its pods will wait; restore it, or delete the claim to start empty";
+    }
+}
