@@ -119,12 +119,7 @@ internal static class Program
         {
             app.UseOperatorEndpoints();
             await app.StartAsync();
-            await app.WaitForShutdownAsync();
-
-            // The host stops if a background service fails, but does not rethrow the service's exception. Awaiting the
-            // service's task rethrows the exception, so that the failure is logged and the exit code shows it.
-            if (app.Services.GetRequiredService<OperatorService>().ExecuteTask is { IsCanceled: false } work)
-                await work;
+            await app.WaitForShutdownAsync(); // rethrows the exception of a failed background service
             return 0;
         }
         catch (Exception exception)

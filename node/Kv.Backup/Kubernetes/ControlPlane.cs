@@ -38,9 +38,7 @@ public sealed record ControlPlane(string Prefix)
         {
             [var only] => only,
             [] => throw new CommandFailedException($"the namespace {space} did not exist at that moment"),
-            var several => throw new CommandFailedException(
-                $"several control planes had a namespace {space}; name yours with --prefix: "
-                + string.Join(", ", several.Take(20).Select(each => each.Prefix))),
+            var several => throw Ambiguous(several.Select(each => each.Prefix), space),
         };
 
     /// <summary>Returns the moment before the last deletion of a namespace began. Kubernetes first marks the namespace,
@@ -52,7 +50,8 @@ public sealed record ControlPlane(string Prefix)
             DeletedKey = Encoding.UTF8.GetBytes($"{(planes is [var only] ? only.Prefix : "*/")}namespaces/{space}"),
             Announced = new AnnouncedDeletion(
                 [.. planes.Select(each => each.KeyOf(Resources.Namespaces, space).Memory)],
-                value => ObjectFields.Of(value)?.IsBeingDeleted == true),
+                value => ObjectFields.Of(value)?.IsBeingDeleted == true,
+                deletions => Review(deletions, space)),
         };
 
     internal ByteString KeyOf(string resource, string rest) => ByteString.CopyFromUtf8($"{Prefix}{resource}/{rest}");
@@ -69,6 +68,22 @@ public sealed record ControlPlane(string Prefix)
             _ => null,
         };
     }
+
+    // After a mistake, a namespace is often created again, and then deleted to make room for the old one.
+    private static string? Review(IReadOnlyList<(string Key, long Revision)> deletions, string space)
+    {
+        int suffixLength = $"{Resources.Namespaces}/{space}".Length;
+        if (deletions.Select(each => each.Key[..^suffixLength]).Distinct().ToArray() is [_, _, ..] prefixes)
+            throw Ambiguous(prefixes, space);
+        return deletions is [.., var earlier, _]
+            ? "The namespace was deleted more than once, and this is the last time. For the time before, name the "
+                + $"revision {earlier.Revision - 1}."
+            : null;
+    }
+
+    private static CommandFailedException Ambiguous(IEnumerable<string> prefixes, string space) => new(
+        $"several control planes had a namespace {space}; name yours with --prefix: "
+        + string.Join(", ", prefixes.Take(20)));
 
     private static async Task<List<ControlPlane>> WithNamespaceAsync(
         IEnumerable<ControlPlane> planes, KeyReader store, string space)

@@ -44,6 +44,8 @@ public sealed class LostObject
 
     public string Name { get; }
 
+    public bool IsClaim => Resource == Resources.Claims;
+
     public ObjectFate Fate { get; private set; }
 
     /// <summary>What the user must know about this object; null if there is nothing.</summary>
@@ -68,7 +70,15 @@ public sealed class LostObject
     /// <summary>The object's namespace and CRD.</summary>
     internal List<LostObject> Containers { get; } = [];
 
-    /// <summary>Whether this very object exists once the undo has ended.</summary>
+    /// <summary>The revision that created the object's key in the running cluster; 0 if the key is missing.</summary>
+    internal long Incarnation { get; set; }
+
+    /// <summary>Whether a new object with another UID stands in for this one. It cannot do so as an owner.</summary>
+    internal bool IsReplaced { get; set; }
+
+    /// <summary>Whether Kubernetes deletes the object by itself after a time.</summary>
+    internal bool Expires { get; set; }
+
     internal bool WillExist => Fate is ObjectFate.Create or ObjectFate.Present;
 
     internal void Decide(ObjectFate fate, string? note = null) => (Fate, Note) = (fate, note);

@@ -38,6 +38,13 @@ public sealed class NamespacePlan
         await plan.FindOwnersAsync();
         foreach (LostObject lost in WriteOrder.OwnersFirst(plan._objects).Where(each => each.Fate == ObjectFate.Create))
             WithholdIfOrphaned(lost);
+        if (container is { Fate: ObjectFate.Withheld, Owners: [var owner, ..] })
+        {
+            throw new CommandFailedException(
+                $"the namespace {space} would be deleted again, because its owner is gone; first bring that owner back "
+                + $"with an undo for --prefix {owner.Key.ToStringUtf8()}, to a moment before its deletion");
+        }
+
         return plan;
     }
 
@@ -50,10 +57,10 @@ public sealed class NamespacePlan
             return;
         }
 
-        if (lost.References is not [var first, ..] || lost.Owners.Exists(each => each.WillExist))
+        if (lost.References is not [var first, ..] || lost.Owners.Exists(each => each.WillExist && !each.IsReplaced))
             return;
         bool followsOwners = lost.Owners.Count > 0 && lost.Owners.TrueForAll(each => each.Fate == ObjectFate.Left);
-        if (followsOwners && lost.Resource != Resources.Claims)
+        if (followsOwners && !lost.IsClaim)
             lost.Decide(ObjectFate.Left);
         else
             lost.Decide(ObjectFate.Withheld, $"its owner, the {first.Kind} {first.Name}, does not come back");
@@ -106,7 +113,7 @@ public sealed class NamespacePlan
     {
         var fields = ObjectFields.Of(stored.Value);
         var lost = new LostObject(stored, resource, name, fields);
-        (ObjectFate fate, string? note) = await _rules.DecideAsync(lost, fields, now);
+        (ObjectFate fate, string? note) = await _rules.DecideAsync(lost, stored, fields, now);
         lost.Decide(fate, note);
         return lost;
     }

@@ -41,7 +41,11 @@ public sealed class NamespaceWriter(
         await ForEachAsync(written, async lost =>
         {
             KeyValue? now = await live.GetAsync(lost.Key);
-            if (now is null || ObjectRules.Compare(lost, ObjectFields.Of(now.Value)).Fate != ObjectFate.Present)
+            if (now?.CreateRevision == lost.Incarnation && ObjectFields.Of(now.Value)?.IsBeingDeleted != true)
+                return;
+            if (lost.Expires)
+                lost.Decide(ObjectFate.Left);
+            else
                 lost.Decide(ObjectFate.Vanished, "it came back, but a controller or a user has deleted it again");
         });
     }
@@ -52,19 +56,19 @@ public sealed class NamespaceWriter(
     private static Compare IsAt(ByteString key, long revision) =>
         new() { Key = key, Target = Compare.Types.CompareTarget.Mod, ModRevision = revision };
 
-    private static Compare Exists(ByteString key)
-    {
-        Compare compare = IsAt(key, revision: 0);
-        compare.Result = Compare.Types.CompareResult.Greater;
-        return compare;
-    }
+    private static Compare StillExists(LostObject lost) =>
+        new() { Key = lost.Key, Target = Compare.Types.CompareTarget.Create, CreateRevision = lost.Incarnation };
+
+    // Whether an object was to be written, but was not.
+    private static bool IsMissed(LostObject lost) =>
+        lost is { Fate: ObjectFate.Conflict } or { IsReplaced: true, Incarnation: 0 };
 
     // A transaction that fails is halved, until the object that it fails for is alone.
     private async Task WriteAsync(LostObject[] batch)
     {
         foreach (LostObject lost in batch)
         {
-            if (WriteOrder.NeedsOf(lost).FirstOrDefault(each => each.Fate == ObjectFate.Conflict) is { } need)
+            if (WriteOrder.NeedsOf(lost).FirstOrDefault(IsMissed) is { } need)
                 lost.Decide(ObjectFate.Conflict, $"it needs {need.Kind}/{need.Name}, which was not written");
         }
 
@@ -75,6 +79,7 @@ public sealed class NamespaceWriter(
         {
             bool isExpected = Resources.IsInEveryNamespace(single.Resource, single.Name)
                 && await live.GetAsync(single.Key) is not null;
+            single.IsReplaced = isExpected;
             single.Decide(isExpected ? ObjectFate.Present : ObjectFate.Conflict, isExpected ? null : obstacle);
             return;
         }
@@ -94,8 +99,8 @@ public sealed class NamespaceWriter(
             request.Success.Add(new RequestOp { RequestPut = new PutRequest { Key = lost.Key, Value = stored.Value } });
         }
 
-        request.Compare.Add(batch.SelectMany(WriteOrder.NeedsOf).Except(batch).Where(each => each.WillExist)
-            .Select(each => Exists(each.Key)));
+        request.Compare.Add(batch.SelectMany(WriteOrder.NeedsOf).Except(batch)
+            .Where(each => each.Incarnation > 0).Select(StillExists));
         TxnResponse response;
         try
         {
@@ -108,6 +113,8 @@ public sealed class NamespaceWriter(
 
         if (!response.Succeeded)
             return "its name was taken or its owner deleted since the plan was made; run the undo again";
+        foreach (LostObject lost in batch)
+            lost.Incarnation = response.Header.Revision;
 
         // Kubernetes expects one object per revision. A client that resumes its watch of a resource at a shared
         // revision would miss the other objects, so each of them gets a revision of its own.

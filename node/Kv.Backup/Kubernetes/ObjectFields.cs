@@ -22,7 +22,7 @@ internal readonly struct ObjectFields
 
     public string Uid => Metadata.Text(5, "uid");
 
-    public bool IsBeingDeleted => Metadata.All(9, "deletionTimestamp").Count > 0;
+    public bool IsBeingDeleted => Metadata.Has(9, "deletionTimestamp");
 
     /// <summary>The value of a field that is a string.</summary>
     public string Value => _json?.ToString() ?? Encoding.UTF8.GetString(_protobuf.Span);
@@ -67,6 +67,17 @@ internal readonly struct ObjectFields
                 [.. list.EnumerateArray().Select(each => new ObjectFields(default, each))],
             var single => [new ObjectFields(default, single)],
         };
+    }
+
+    public bool Has(int number, string name)
+    {
+        for (var reader = new ProtoReader(_protobuf.Span); reader.MoveNext();)
+        {
+            if (reader.Field == number)
+                return true;
+        }
+
+        return Property(name) is { ValueKind: not JsonValueKind.Null };
     }
 
     public long Number(int number, string name)

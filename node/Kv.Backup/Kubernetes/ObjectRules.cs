@@ -10,39 +10,50 @@ internal sealed class ObjectRules(ControlPlane plane, string space, KeyReader ol
 
     /// <param name="fields">Null if the value is encrypted.</param>
     /// <param name="now">What the key holds in the running cluster.</param>
-    public async Task<(ObjectFate Fate, string? Note)> DecideAsync(LostObject lost, ObjectFields? fields, KeyValue? now)
+    public async Task<(ObjectFate Fate, string? Note)> DecideAsync(
+        LostObject lost, KeyValue stored, ObjectFields? fields, KeyValue? now)
     {
-        if (fields?.IsBeingDeleted == true || await IsLeftAsync(lost, fields))
+        if (await IsLeftAsync(lost, fields))
             return (ObjectFate.Left, null);
-        if (now is not null)
-            return Compare(lost, ObjectFields.Of(now.Value));
-        string? obstacle = (lost.Resource, fields) switch
+        if (now is not null && fields?.IsBeingDeleted != true)
+            return Compare(lost, stored, now);
+        lost.Expires = lost.Resource == "jobs" && fields?.Spec.Has(8, "ttlSecondsAfterFinished") == true;
+        return (lost.Resource, fields) switch
         {
-            ("pods", _) => "it has no owner, and its containers are gone; create it again",
-            ("jobs", null) => "it is encrypted, so it may be unfinished, and would run again",
-            ("jobs", { } job) when !HasFinished(job) => "it had not finished, and would repeat its work",
-            (Resources.Services, { } service) => await FindTakenAddressAsync(service),
-            _ => null,
+            (Resources.Claims, { IsBeingDeleted: true } claim) => (ObjectFate.Withheld,
+                $"it was already being deleted; to get its volume {claim.Spec.Text(3, "volumeName")}, name an earlier "
+                + "moment"),
+            (_, { IsBeingDeleted: true }) => (ObjectFate.Left, null),
+            ("pods", _) => (ObjectFate.Withheld, "it has no owner, and its containers are gone; create it again"),
+            ("jobs", null) => (ObjectFate.Withheld, "it is encrypted, so it may be unfinished, and would run again"),
+            ("jobs", { } job) when !HasFinished(job) =>
+                (ObjectFate.Withheld, "it had not finished, and would repeat its work"),
+            (Resources.Services, null) => (ObjectFate.Create, "it is encrypted, so check that its address is free"),
+            (Resources.Services, { } service) when await FindTakenAddressAsync(service) is { } taken =>
+                (ObjectFate.Withheld, taken),
+            (Resources.Claims, null) => (ObjectFate.Create, "it is encrypted, so check that its volume still exists"),
+            (Resources.Claims, { } claim) => (ObjectFate.Create, await FindVolumeFaultAsync(claim)),
+            _ => (ObjectFate.Create, null),
         };
-        if (obstacle is not null)
-            return (ObjectFate.Withheld, obstacle);
-        return (lost.Resource, fields) is (Resources.Claims, { } claim)
-            ? (ObjectFate.Create, await FindVolumeFaultAsync(claim))
-            : (ObjectFate.Create, null);
     }
 
     /// <summary>Decides about an object whose key exists in the running cluster.</summary>
-    public static (ObjectFate Fate, string? Note) Compare(LostObject lost, ObjectFields? now)
+    private static (ObjectFate Fate, string? Note) Compare(LostObject lost, KeyValue stored, KeyValue now)
     {
-        if (now?.IsBeingDeleted == true)
+        var fields = ObjectFields.Of(now.Value);
+        if (fields?.IsBeingDeleted == true)
             return (ObjectFate.Withheld, "it is still being deleted; run the undo again when it is gone");
-
-        // Nothing refers to these objects by their UID, so a new one is as good as the old one.
+        bool isReadable = lost.Uid is not null && fields is not null;
+        bool isSame = isReadable
+            ? lost.Uid == fields?.Uid
+            : now.CreateRevision == stored.CreateRevision || now.Value == stored.Value;
+        (lost.Incarnation, lost.IsReplaced) = (now.CreateRevision, !isSame);
         bool isReplaceable = lost.Resource is Resources.Namespaces or Resources.Definitions
             || Resources.IsInEveryNamespace(lost.Resource, lost.Name);
-        return isReplaceable || now is null || lost.Uid is null || lost.Uid == now.Value.Uid
+        string holder = isReadable ? "a new object has" : "an encrypted object, which may be a new one, has";
+        return isSame || isReplaceable
             ? (ObjectFate.Present, null)
-            : (ObjectFate.Withheld, "a new object has its name; delete that one, and run the undo again");
+            : (ObjectFate.Withheld, $"{holder} its name; delete that one, and run the undo again");
     }
 
     private static bool HasFinished(ObjectFields job) => job.Status.All(1, "conditions")
@@ -52,18 +63,23 @@ internal sealed class ObjectRules(ControlPlane plane, string space, KeyReader ol
         service.Spec.All(18, "clusterIPs").Append(service.Spec.Part(3, "clusterIP"))
             .Where(each => each.Value is not ("" or "None")).Select(each => $"address {each.Value}")
             .Concat(service.Spec.All(1, "ports").Select(each => each.Number(5, "nodePort"))
+                .Append(service.Spec.Number(12, "healthCheckNodePort"))
                 .Where(port => port > 0).Select(port => $"node port {port}"));
 
     // Old endpoints would send traffic to addresses that other pods may have by now.
     private async Task<bool> IsLeftAsync(LostObject lost, ObjectFields? fields) => lost.Resource switch
     {
         "events" or "leases" => true,
-        "pods" or "endpointslices" => fields is null || lost.References.Count > 0,
-        Resources.Endpoints =>
-            await old.GetAsync(plane.KeyOf(Resources.Services, $"{space}/{lost.Name}")) is { } service
-            && ObjectFields.Of(service.Value)?.Spec.All(2, "selector") is not [],
+        "pods" => fields is null || lost.References.Count > 0,
+        "endpointslices" when lost.References is [{ Kind: "Service" } owner] => await HasSelectorAsync(owner.Name),
+        "endpointslices" => fields is null || lost.References is [{ Kind: "Endpoints" }],
+        Resources.Endpoints => await HasSelectorAsync(lost.Name),
         _ => false,
     };
+
+    private async Task<bool> HasSelectorAsync(string service) =>
+        await old.GetAsync(plane.KeyOf(Resources.Services, $"{space}/{service}")) is { } stored
+        && ObjectFields.Of(stored.Value)?.Spec.Has(2, "selector") != false;
 
     private async Task<string?> FindTakenAddressAsync(ObjectFields service)
     {

@@ -36,7 +36,7 @@ internal static class WriteOrder
         Dictionary<LostObject, Place> places = PlacesOf(order);
         List<LostObject> batch = [];
         foreach (IGrouping<long, LostObject> family in order.OrderBy(each => places[each].Turn)
-            .ThenBy(each => places[each].Depth).ThenBy(each => each.Resource != Resources.Claims)
+            .ThenBy(each => places[each].Depth).ThenBy(each => !each.IsClaim)
             .GroupBy(each => places[each].Turn))
         {
             bool isNewFamily = true;

@@ -131,7 +131,10 @@ internal sealed class UndoCommand(JobCommand job, ArchiveSource source, TextWrit
             }
 
             ControlPlane plane = await ControlPlane.ChooseAsync(planes, old, space);
-            var live = KeyReader.Of(session, at, token);
+
+            // The undo only creates objects, so it can plan from the present state. The revision of the listing would
+            // miss a taken address, and an API server compacts it within minutes.
+            var live = KeyReader.Of(session, revision: 0, token);
             NamespacePlan plan = await NamespacePlan.ReadAsync(plane, space, old, live, isMomentNamed);
             if (applied is not null)
                 await NamespaceWriter.Of(old, session, token).WriteAsync(plan);

@@ -67,9 +67,18 @@ internal sealed class UndoReport(TextWriter output, string? format)
                 $"  {kind.Key.PadRight(width)}  {ToText(counts)}");
         }
 
-        // A lost volume matters most, and its claim is the only object that comes back with a note.
-        LostObject[] named = [.. objects.Where(each => namesAll || each.Note is not null).OrderBy(each => each.Fate)];
-        int shown = namesAll ? named.Length : NotesMax;
+        // No later run can tell which objects have vanished, so all of them are named.
+        LostObject[] named =
+        [
+            .. objects.Where(each => namesAll || each.Note is not null).OrderBy(each => each switch
+            {
+                { Fate: ObjectFate.Vanished } => 0,
+                { Fate: ObjectFate.Conflict } => 1,
+                { IsClaim: true } => 2,
+                _ => 3,
+            }),
+        ];
+        int shown = namesAll ? named.Length : NotesMax + named.Count(each => each.Fate == ObjectFate.Vanished);
         foreach (LostObject lost in named.Take(shown))
         {
             Print(

@@ -79,8 +79,7 @@ internal static class OperatorHost
             .AddKubernetes(options)
             .AddReconcilers(options)
             .AddHostedService<HeapTrimmer>()
-            .AddSingleton<OperatorService>()
-            .AddHostedService(services => services.Get<OperatorService>());
+            .AddHostedService<OperatorService>();
         return builder.Build();
     }
 

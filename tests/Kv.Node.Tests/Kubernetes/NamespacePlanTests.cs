@@ -27,6 +27,8 @@ public sealed class NamespacePlanTests
     [Theory]
     [InlineData("events/shop/a", "{}", ObjectFate.Left)]
     [InlineData("secrets/shop/a", Deleting, ObjectFate.Left)]
+    [InlineData(Claim, Deleting, ObjectFate.Withheld)]
+    [InlineData("services/specs/shop/a", """{"spec":{"healthCheckNodePort":30005}}""", ObjectFate.Withheld)]
     [InlineData("pods/shop/a", "{}", ObjectFate.Withheld)]
     [InlineData("jobs/shop/a", "{}", ObjectFate.Withheld)]
     [InlineData(
@@ -68,6 +70,7 @@ public sealed class NamespacePlanTests
     [InlineData("example.com/sites/main", "{}", ObjectFate.Create)]
     [InlineData("example.com/sites/main", null, ObjectFate.Withheld)]
     [InlineData("example.com/sites/main", NewUid, ObjectFate.Withheld)]
+    [InlineData("namespaces/shop", NewUid, ObjectFate.Withheld)]
     [InlineData(Set, NewUid, ObjectFate.Withheld)]
     [InlineData(Set, Deleting, ObjectFate.Withheld)]
     [InlineData("pods/shop/bare", null, ObjectFate.Withheld)]
@@ -116,13 +119,52 @@ public sealed class NamespacePlanTests
     }
 
     [Fact]
-    public async Task An_object_that_is_deleted_again_is_reported()
+    public async Task A_claim_is_not_written_if_its_owner_is_replaced_after_the_plan()
     {
-        NamespacePlan plan = await _old.Put(Set).PlanAsync(_live);
+        NamespacePlan plan = await _old.Put(Set).Put(Claim, "{}", Set).PlanAsync(_live.Put(Set));
+        _live.Delete(Set);
+        _live.Put(Set, NewUid);
 
-        await _old.WriteAsync(plan, _live, settle: () => _live.Delete(Set));
+        await _old.WriteAsync(plan, _live);
 
-        Assert.Equal(["namespaces/shop Create", "statefulsets/db Vanished"], FatesOf(plan));
+        Assert.Contains("persistentvolumeclaims/data Conflict", FatesOf(plan));
+    }
+
+    [Fact]
+    public async Task An_encrypted_Secret_that_was_created_again_is_named()
+    {
+        _old.PutEncrypted("secrets/shop/a");
+        _live.PutEncrypted("secrets/shop/a");
+
+        Assert.Contains("may be a new one", (await FindAsync("secrets/shop/a")).Note);
+    }
+
+    [Fact]
+    public async Task A_namespace_whose_owner_is_gone_names_that_owners_key()
+    {
+        _old.Put("example.com/tenants/t").Put("namespaces/shop", "{}", "example.com/tenants/t");
+
+        var refusal = await Assert.ThrowsAsync<CommandFailedException>(() => _old.PlanAsync(_live));
+
+        Assert.Contains("--prefix /plane/example.com/tenants/t", refusal.Message);
+    }
+
+    [Fact]
+    public async Task An_object_that_is_deleted_again_is_reported_unless_it_expires()
+    {
+        _old.Put(Set).PutEncrypted("secrets/shop/a").Put(
+            "jobs/shop/a",
+            """{"spec":{"ttlSecondsAfterFinished":0},"status":{"conditions":[{"type":"Failed","status":"True"}]}}""");
+        NamespacePlan plan = await _old.PlanAsync(_live);
+
+        await _old.WriteAsync(plan, _live, settle: () =>
+        {
+            Array.ForEach([Set, "secrets/shop/a", "jobs/shop/a"], _live.Delete);
+            _live.PutEncrypted("secrets/shop/a");
+        });
+
+        Assert.Equal(
+            ["namespaces/shop Create", "jobs/a Left", "secrets/a Vanished", "statefulsets/db Vanished"], FatesOf(plan));
     }
 
     [Fact]

@@ -100,10 +100,10 @@ internal sealed class ObjectStore
 
         bool Holds(Compare compare)
         {
-            long modified = _keys.GetValueOrDefault(compare.Key.ToStringUtf8())?.ModRevision ?? 0;
-            return compare.Result == Compare.Types.CompareResult.Greater
-                ? modified > compare.ModRevision
-                : modified == compare.ModRevision;
+            KeyValue stored = _keys.GetValueOrDefault(compare.Key.ToStringUtf8()) ?? new();
+            return compare.Target == Compare.Types.CompareTarget.Create
+                ? stored.CreateRevision == compare.CreateRevision
+                : stored.ModRevision == compare.ModRevision;
         }
     }
 }

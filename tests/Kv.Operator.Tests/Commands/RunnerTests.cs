@@ -114,7 +114,7 @@ public sealed class RunnerTests : IAsyncLifetime
         string configuration = AppContext.BaseDirectory.EndsWith("/release/", Ordinal) ? "Release" : "Debug";
         var start = new ProcessStartInfo(
             "dotnet",
-            $"test --no-build -c {configuration} --project tests/Kv.Operator.Tests --list-tests --filter .Docs.")
+            $"test --no-build -c {configuration} --project tests/Kv.Operator.Tests --filter .Docs. --list-tests")
         {
             WorkingDirectory = ChartFiles.Root,
         };

@@ -177,6 +177,40 @@ public sealed class UndoTests : IDisposable
     }
 
     [Fact]
+    public async Task A_namespace_needs_no_moment_and_an_object_that_vanishes_is_reported()
+    {
+        Finish(1, """
+            {"kind":"secrets","objects":{"create":1},"text":"  secrets  1 create"}
+            {"comparedRevision":9,"written":false,"counts":{"create":1}}
+            """);
+        Finish(2, """
+            {"object":"secrets/a","fate":"vanished","text":"vanished secrets/a"}
+            {"comparedRevision":9,"written":true,"counts":{"vanished":1}}
+            """);
+
+        (int code, string output, _) = await UndoAsync("--kubernetes-namespace=shop");
+
+        Assert.Contains("  secrets  1 create\nTo do: 1 create\nvanished secrets/a\n", output, Ordinal);
+        Assert.Equal(3, code);
+        Assert.Equal(
+            ["--kubernetes-namespace=shop", "--verbose=False", "--apply=9"],
+            ContainerOf(2).Items("args").Select(each => each.Text()).TakeLast(3));
+    }
+
+    [Theory]
+    [InlineData("--to=2", "--prefix or --kubernetes-namespace")]
+    [InlineData("--prefix=/", "name a time or a revision")]
+    [InlineData("--kubernetes-namespace=shop --to=latest", "name a time or a revision")]
+    [InlineData("--kubernetes-namespace=shop --delete-new", "neither --match nor --delete-new")]
+    public async Task Flags_that_do_not_fit_together_start_no_Job(string flags, string cause)
+    {
+        (int code, _, string error) = await UndoAsync(flags);
+
+        Assert.Contains(cause, error, Ordinal);
+        Assert.Equal((1, false), (code, File.Exists(_folder["job1"])));
+    }
+
+    [Fact]
     public void An_age_names_a_time_in_the_past()
     {
         static ArchiveMoment Read(string to) =>
@@ -203,10 +237,10 @@ public sealed class UndoTests : IDisposable
     private JsonNode ContainerOf(int job) =>
         JsonNode.Parse(File.ReadAllText(_folder[$"job{job}"])).Items("spec.template.spec.containers")[0];
 
-    private Task<(int Code, string Output, string Error)> UndoAsync()
+    private Task<(int Code, string Output, string Error)> UndoAsync(string flags = "--prefix=/ --to=2")
     {
         var start = new ProcessStartInfo(
-            Path.Combine(AppContext.BaseDirectory, "kubectl-kv"), ["undo", "demo", "--prefix=/", "--to=2", "--yes"]);
+            Path.Combine(AppContext.BaseDirectory, "kubectl-kv"), ["undo", "demo", .. flags.Split(' '), "--yes"]);
         start.Environment["PATH"] = $"{_folder.Path}:{Environment.GetEnvironmentVariable("PATH")}";
         start.Environment.Remove("COLUMNS");
         return Tool.TryAsync(start, WaitTimeout);

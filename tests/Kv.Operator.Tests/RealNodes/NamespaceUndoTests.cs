@@ -11,7 +11,7 @@ namespace Kv.Operator.Tests.RealNodes;
 /// <summary>Archives the store of the real Kubernetes itself, deletes a namespace, and follows
 /// docs/backup/namespace.md. Secrets are encrypted at rest.</summary>
 [Kubernetes(KubernetesAttribute.Real)]
-[OutsideGate("ArchiveCommandTests undoes changes to a prefix.")]
+[OutsideGate("NamespaceUndoCommandTests brings back the keys of a namespace.")]
 public sealed class NamespaceUndoTests : IDisposable
 {
     private const string Store = "http://127.0.0.1:6479";

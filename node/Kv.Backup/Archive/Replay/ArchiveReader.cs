@@ -1,7 +1,6 @@
 using System.Text;
 using Kv.Primitives;
 using Kv.Replication;
-using Kv.Store;
 
 namespace Kv.Backup;
 
@@ -91,7 +90,7 @@ public sealed class ArchiveReader
         ulong? index = target.Index;
         TimelineWindow[] withEarlierLives = [.. EarlierLivesOf(target, choices), .. choices];
         if (target.DeletedKey is not null)
-            (window, index) = await FindDeletionAsync(withEarlierLives, target, replay, cancellationToken);
+            (window, index) = await FindDeletionAsync(withEarlierLives, target, replay, warnings, cancellationToken);
         else if (target.Time is not null)
             (window, index) = await FindTimeAsync(choices, target, warnings.Add, cancellationToken);
         else if (target.Revision is null)
@@ -435,7 +434,8 @@ public sealed class ArchiveReader
 
     // Only a replay shows which entry deletes a key: it may be a transaction, or the end of a lease.
     private async Task<(TimelineWindow, ulong?)> FindDeletionAsync(
-        TimelineWindow[] windows, RestoreTarget target, Replay replay, CancellationToken cancellationToken)
+        TimelineWindow[] windows, RestoreTarget target, Replay replay, List<string> warnings,
+        CancellationToken cancellationToken)
     {
         TimelineWindow? later = null;
         foreach (TimelineWindow window in windows.Reverse())
@@ -460,6 +460,8 @@ public sealed class ArchiveReader
                     new DeletionFinder(replay.Store, target, window == windows[^1] ? target.DeletedBy : long.MaxValue);
                 replay.Store.Parts.Kv.Changes = deletions;
                 await replay.RunAsync(start, window.End, store => store.Index >= last, cancellationToken);
+                if (target.Announced?.Review(deletions.Announced) is { } warning)
+                    warnings.Add(warning);
                 if (deletions.IndexBefore is { } found)
                     return (window, found);
                 last = start.Index;

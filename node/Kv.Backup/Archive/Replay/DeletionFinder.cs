@@ -1,3 +1,4 @@
+using System.Text;
 using Kv.Store;
 using Mvccpb;
 
@@ -11,6 +12,9 @@ internal sealed class DeletionFinder(ReplayStore store, RestoreTarget target, lo
 
     /// <summary>The entry before the last deletion so far.</summary>
     public ulong? IndexBefore { get; private set; }
+
+    /// <summary>The announced deletions so far.</summary>
+    public List<(string Key, long Revision)> Announced { get; } = [];
 
     public void Publish(long revision, ReadOnlySpan<Change> changes)
     {
@@ -38,8 +42,14 @@ internal sealed class DeletionFinder(ReplayStore store, RestoreTarget target, lo
     {
         if (revision > deletedBy || (keyValue is not null && !IsAnnounced(keyValue)))
             return;
-        if (target.Announced is null || !IsAnnounced(Get(key, revision - 1)))
-            IndexBefore = store.Index;
+        if (target.Announced is not null)
+        {
+            if (IsAnnounced(Get(key, revision - 1)))
+                return;
+            Announced.Add((Encoding.UTF8.GetString(key), revision));
+        }
+
+        IndexBefore = store.Index;
     }
 
     private bool IsAnnounced(ReadOnlyMemory<byte>? keyValue) =>

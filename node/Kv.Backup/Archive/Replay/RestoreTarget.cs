@@ -55,7 +55,12 @@ public sealed record RestoreTarget
 
 /// <summary>A deletion that a client first announces in the key's value, and carries out later.</summary>
 /// <param name="IsIn">Whether a value has the announcement.</param>
-public sealed record AnnouncedDeletion(IReadOnlyList<ReadOnlyMemory<byte>> Keys, Func<ByteString, bool> IsIn);
+/// <param name="Review">Gets the deletions that the search has met, of which the last is chosen. It returns a warning
+/// or null, or throws if the user must choose.</param>
+public sealed record AnnouncedDeletion(
+    IReadOnlyList<ReadOnlyMemory<byte>> Keys,
+    Func<ByteString, bool> IsIn,
+    Func<IReadOnlyList<(string Key, long Revision)>, string?> Review);
 
 /// <summary>The moment that a replay reached, printed as one line of JSON. The operator parses it.</summary>
 /// <param name="Time">The state existed at this time, or just before it.</param>
