@@ -2,6 +2,12 @@
 const { Etcd3 } = require('etcd3');
 const { readFileSync } = require('fs');
 const { setTimeout: sleep } = require('timers/promises');
+const tls = require('tls');
+
+// gRPC sends the host as the TLS server name, and Node.js refuses an IP address there. The tests' members have no
+// names, and the library's login ignores gRPC's option for another name. The address is still verified.
+const connectTls = tls.connect;
+tls.connect = (options, ...rest) => connectTls({ ...options, servername: undefined }, ...rest);
 
 const [name, ...hosts] = process.argv.slice(2);
 const ttl = 20;
