@@ -107,11 +107,11 @@ internal sealed class ObjectRules(ControlPlane plane, string space, KeyReader ol
         KeyValue? stored = await live.GetAsync(plane.KeyOf(Resources.Volumes, name));
         ObjectFields volume = (stored is null ? null : ObjectFields.Of(stored.Value)) ?? default;
         string holder = volume.Spec.Part(4, "claimRef").Text(4, "uid");
-        string? fault = stored is null || volume.IsBeingDeleted ? "was deleted"
-            : holder != "" && holder != claim.Uid ? "belongs to another claim now"
-            : null;
-        return fault is null
-            ? null
-            : $"its volume {name} {fault}, so its pods will wait; restore it, or delete the claim to start empty";
+        if (stored is null || volume.IsBeingDeleted)
+            return Describe("was deleted");
+        return holder == "" || holder == claim.Uid ? null : Describe("belongs to another claim now");
+
+        string Describe(string fault) =>
+            $"its volume {name} {fault}, so its pods will wait; restore it, or delete the claim to start empty";
     }
 }

@@ -10,9 +10,14 @@ internal static class Resources
     public const string Claims = "persistentvolumeclaims";
     public const string Volumes = "persistentvolumes";
 
+    private static readonly HashSet<string> Passive =
+    [
+        Claims, Services, "secrets", "configmaps", "serviceaccounts", "roles", "rolebindings", "limitranges",
+        "resourcequotas", "networkpolicies",
+    ];
+
     /// <summary>Whether objects of this resource start nothing, but workloads and operators need them.</summary>
-    public static bool IsPassive(string resource) => resource is Claims or Services or "secrets" or "configmaps"
-        or "serviceaccounts" or "roles" or "rolebindings" or "limitranges" or "resourcequotas" or "networkpolicies";
+    public static bool IsPassive(string resource) => Passive.Contains(resource);
 
     /// <summary>Whether Kubernetes creates this object as soon as it sees a namespace.</summary>
     public static bool IsInEveryNamespace(string resource, string name) =>

@@ -151,10 +151,13 @@ internal sealed class UndoCommand(JobCommand job, ArchiveSource source, TextWrit
         null => null,
         _ when parsed.GetValue(_match) is not null || parsed.GetValue(_deletes) => throw new CommandFailedException(
             "--kubernetes-namespace selects the keys and deletes none, so it takes neither --match nor --delete-new"),
-        var name when name == "" || !name.All(each => each is (>= 'a' and <= 'z') or (>= '0' and <= '9') or '-') =>
+        var name when name == "" || !name.All(IsInNamespaceName) =>
             throw new CommandFailedException($"--kubernetes-namespace must be the name of a namespace, not '{name}'"),
         var name => name,
     };
+
+    private static bool IsInNamespaceName(char character) =>
+        char.IsAsciiLetterLower(character) || char.IsAsciiDigit(character) || character == '-';
 
     private static Func<ByteString, bool> ReadFilter(string? pattern)
     {

@@ -55,8 +55,8 @@ public sealed record RestoreTarget
 
 /// <summary>A deletion that a client first announces in the key's value, and carries out later.</summary>
 /// <param name="IsIn">Whether a value has the announcement.</param>
-/// <param name="Review">Gets the deletions that the search has met, of which the last is chosen. It returns a warning
-/// or null, or throws if the user must choose.</param>
+/// <param name="Review">Gets the deletions that the search has found. The search chooses the last one. This function
+/// returns a warning or null, or throws if the user must choose.</param>
 public sealed record AnnouncedDeletion(
     IReadOnlyList<ReadOnlyMemory<byte>> Keys,
     Func<ByteString, bool> IsIn,
