@@ -211,6 +211,6 @@ internal sealed partial record Kubectl(string[] Flags, string? Namespace, Cancel
     private static string WithoutRetries(string error) => string.Join('\n', error.Trim().Split('\n')
         .Where(line => line is not ['E', >= '0' and <= '9', ..]).DefaultIfEmpty(error.Trim()));
 
-    [GeneratedRegex("(?<=kubectl .* )-n (?>[a-z0-9-]+)(?! '?--(context|kubeconfig|as)=)")]
+    [GeneratedRegex("(?<=(^|[^'\"])kubectl .* )-n (?>[a-z0-9-]+)(?! '?--(context|kubeconfig|as)=)")]
     private static partial Regex NamespaceFlag();
 }

@@ -35,6 +35,7 @@ public sealed class NextCommandTests
     [InlineData("Run kubectl get pvc -n shop.", "Run kubectl get pvc -n shop --context=east.")]
     [InlineData("kubectl get pods -n kv-system -o wide", "kubectl get pods -n kv-system --context=east -o wide")]
     [InlineData("kubectl get pvc -n shop --context=west", "kubectl get pvc -n shop --context=west")]
+    [InlineData("The value 'kubectl get pvc -n a' is invalid.", "The value 'kubectl get pvc -n a' is invalid.")]
     [InlineData("The prefix a -n b is full.", "The prefix a -n b is full.")]
     public void A_command_in_the_operators_text_gets_the_users_context(string text, string shown) => Assert.Equal(
         shown, new ClusterView(new JsonObject(), new Kubectl(["--context=east"], null, default)).WithScope(text));

@@ -68,6 +68,16 @@ public sealed class HealthSummaryTests : IDisposable
         Assert.Equal(("None", "The cluster is healthy and matches its spec."), (Status.Attention, Status.Message));
     }
 
+    [Fact]
+    public async Task A_quoted_text_cannot_control_the_readers_terminal()
+    {
+        await _world.SettleAsync();
+
+        await WriteAsync(status => status.Auth = new() { Enabled = true, Message = "a\u001b[2Jb" });
+
+        Assert.Equal(("UsersNotApplied: a [2Jb", "a [2Jb"), (Status.Message, Status.Problems![0].Message));
+    }
+
     [Theory]
     [InlineData(null, "Now AuthenticationOff")]
     [InlineData(true, "Today UsersNotApplied")]

@@ -22,7 +22,9 @@ internal static class HealthSummary
         ListedProblem[] problems = ProblemList.Of(FactsOf(cluster));
         status.Problems = problems.Length == 0 ? null : [.. problems.Select(ToEntry)];
         status.Attention = problems.FirstOrDefault()?.Urgency ?? Urgencies.None;
-        status.Message = MessageOfIdleCluster(status, problems) ?? status.Message;
+        status.Message = (MessageOfIdleCluster(status, problems) ?? status.Message) is { } message
+            ? PrintableText.Of(message)
+            : null;
         WriteRestorable(cluster);
     }
 
@@ -30,7 +32,7 @@ internal static class HealthSummary
     {
         Reason = problem.Reason,
         Urgency = problem.Urgency,
-        Message = problem.Message,
+        Message = PrintableText.Of(problem.Message),
         Advice = problem.Advice,
     };
 
