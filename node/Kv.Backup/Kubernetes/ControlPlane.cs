@@ -14,21 +14,33 @@ namespace Kv.Backup;
 /// <param name="Prefix">The API server's <c>--etcd-prefix</c>, with a slash at its end.</param>
 public sealed record ControlPlane(string Prefix)
 {
+    private const string Landmark = $"/{Resources.Namespaces}/kube-system";
+
     /// <summary>Finds control planes by two namespaces that Kubernetes refuses to delete.</summary>
     /// <param name="prefix">The only prefix to try; null to search the whole store.</param>
     public static async Task<IReadOnlyList<ControlPlane>> FindAsync(KeyReader store, string? prefix)
     {
-        const string Landmark = $"/{Resources.Namespaces}/kube-system";
         List<ControlPlane> planes = prefix is null
-            ? await store.ListAsync(ByteString.Empty, keysOnly: true)
-                .Select(each => each.Key.ToStringUtf8())
-                .Where(key => key.EndsWith(Landmark, StringComparison.Ordinal))
-                .Select(key => new ControlPlane($"{key[..^Landmark.Length]}/")).ToListAsync()
+            ? await SearchAsync(store, ByteString.Empty)
             : [new ControlPlane(prefix.Trim('/') is { Length: > 0 } name ? $"/{name}/" : "/")];
         List<ControlPlane> found = await WithNamespaceAsync(planes, store, "default");
         return found.Count > 0 ? found : throw new CommandFailedException(prefix is null
             ? "the cluster holds the keys of no Kubernetes API server"
             : $"no Kubernetes API server has the prefix {prefix}; leave --prefix out to search for it");
+    }
+
+    /// <summary>Finds the control planes that had or have keys with a prefix. The longest prefix comes first.</summary>
+    public static async Task<IReadOnlyList<ControlPlane>> OverlappingAsync(
+        KeyReader old, KeyReader live, ByteString prefix)
+    {
+        string text = prefix.ToStringUtf8();
+        IEnumerable<ControlPlane> around =
+            text.Index().Where(each => each.Item == '/').Select(each => new ControlPlane(text[..(each.Index + 1)]));
+        List<ControlPlane> found = [.. await SearchAsync(old, prefix), .. await SearchAsync(live, prefix)];
+
+        // The user may have no right to read the running cluster outside the prefix.
+        found.AddRange(await WithNamespaceAsync(around, old, "kube-system"));
+        return [.. found.Distinct().OrderByDescending(each => each.Prefix.Length)];
     }
 
     /// <summary>Chooses the control plane that had the namespace in a replayed store.</summary>
@@ -54,20 +66,41 @@ public sealed record ControlPlane(string Prefix)
                 deletions => Review(deletions, space)),
         };
 
+    /// <summary>Returns the first of some control planes of which a key is an object; null if there is none.</summary>
+    public static ControlPlane? Of(ByteString key, IReadOnlyList<ControlPlane> planes) =>
+        planes.FirstOrDefault(each => each.Parse(key) is not null);
+
     internal ByteString KeyOf(string resource, string rest) => ByteString.CopyFromUtf8($"{Prefix}{resource}/{rest}");
 
-    /// <summary>Returns null if the key has another structure than an object's.</summary>
-    internal (string Resource, string? Namespace, string Name)? Parse(KeyValue stored)
+    internal ByteString KeyOf(ObjectName name) =>
+        KeyOf(name.Resource, name.Namespace is null ? name.Name : $"{name.Namespace}/{name.Name}");
+
+    /// <summary>Returns null if the key is not that of an object of this control plane.</summary>
+    internal ObjectName? Parse(ByteString key)
     {
-        string[] parts = stored.Key.ToStringUtf8()[Prefix.Length..].Split('/');
+        string text = key.ToStringUtf8();
+        if (!text.StartsWith(Prefix, StringComparison.Ordinal))
+            return null;
+        string[] parts = text[Prefix.Length..].Split('/');
         int length = parts[0] == "services" || parts[0].Contains('.') ? 2 : 1;
         return (parts.Length - length) switch
         {
-            1 => (string.Join('/', parts[..length]), null, parts[^1]),
-            2 => (string.Join('/', parts[..length]), parts[^2], parts[^1]),
+            1 => new ObjectName(string.Join('/', parts[..length]), Namespace: null, parts[^1]),
+            2 => new ObjectName(string.Join('/', parts[..length]), parts[^2], parts[^1]),
             _ => null,
         };
     }
+
+    /// <summary>Lists the objects of this control plane, without their content.</summary>
+    internal IAsyncEnumerable<ObjectName> NamesAsync(KeyReader store) =>
+        store.ListAsync(ByteString.CopyFromUtf8(Prefix), keysOnly: true).Select(each => Parse(each.Key))
+            .Where(name => name is not null).Select(name => name!.Value);
+
+    private static async Task<List<ControlPlane>> SearchAsync(KeyReader store, ByteString prefix) =>
+        await store.ListAsync(prefix, keysOnly: true)
+            .Select(each => each.Key.ToStringUtf8())
+            .Where(key => key.EndsWith(Landmark, StringComparison.Ordinal))
+            .Select(key => new ControlPlane($"{key[..^Landmark.Length]}/")).ToListAsync();
 
     // After a mistake, a namespace is often created again, and then deleted to make room for the old one.
     private static string? Review(IReadOnlyList<(string Key, long Revision)> deletions, string space)

@@ -3,39 +3,15 @@ using Mvccpb;
 
 namespace Kv.Backup;
 
-/// <summary>What the undo of a namespace does with an object, or what has become of it.</summary>
-public enum ObjectFate
-{
-    Create,
-
-    /// <summary>The object exists, and keeps its present content.</summary>
-    Present,
-
-    /// <summary>A controller creates such objects again, or the object was already being deleted.</summary>
-    Left,
-
-    /// <summary>The object cannot come back. Its note says why.</summary>
-    Withheld,
-
-    /// <summary>The object was to be written, but the cluster has changed since the plan, or refused it.</summary>
-    Conflict,
-
-    /// <summary>The object was written, and has been deleted again.</summary>
-    Vanished,
-}
-
-/// <summary>An object at the target moment. It holds no content, because all values may not fit in memory.</summary>
+/// <summary>An object at the target moment, or a newer one that an undo may delete. It holds no content, because all
+/// values may not fit in memory.</summary>
 public sealed class LostObject
 {
-    internal LostObject(KeyValue stored, string resource, string name, ObjectFields? fields)
+    internal LostObject(KeyValue stored, ObjectName name, ObjectFields? fields)
     {
-        (Key, Resource, Name, Bytes) = (stored.Key, resource, name, stored.Key.Length + stored.Value.Length);
-        (Created, Modified, Uid) = (stored.CreateRevision, stored.ModRevision, fields?.Uid);
-        References =
-        [
-            .. (fields?.Metadata.All(13, "ownerReferences") ?? [])
-                .Select(each => new OwnerReference(each.Text(1, "kind"), each.Text(3, "name"), each.Text(4, "uid"))),
-        ];
+        (Key, Resource, Namespace, Name) = (stored.Key, name.Resource, name.Namespace, name.Name);
+        (Created, Modified) = (stored.CreateRevision, stored.ModRevision);
+        (Bytes, Uid, References) = (stored.Key.Length + stored.Value.Length, fields?.Uid, fields?.Owners ?? []);
     }
 
     public ByteString Key { get; }
@@ -46,12 +22,14 @@ public sealed class LostObject
 
     public bool IsClaim => Resource == Resources.Claims;
 
-    public ObjectFate Fate { get; private set; }
+    public UndoAction Fate { get; private set; }
 
     /// <summary>What the user must know about this object; null if there is nothing.</summary>
     public string? Note { get; private set; }
 
     internal string Resource { get; }
+
+    internal string? Namespace { get; }
 
     internal int Bytes { get; }
 
@@ -73,15 +51,36 @@ public sealed class LostObject
     /// <summary>The revision that created the object's key in the running cluster; 0 if the key is missing.</summary>
     internal long Incarnation { get; set; }
 
+    /// <summary>The version that the undo overwrites or deletes; the default if the key must be missing.</summary>
+    internal (long Revision, UInt128 Intent) Compared { get; set; }
+
     /// <summary>Whether a new object with another UID stands in for this one. It cannot do so as an owner.</summary>
     internal bool IsReplaced { get; set; }
 
     /// <summary>Whether Kubernetes deletes the object by itself after a time.</summary>
     internal bool Expires { get; set; }
 
-    internal bool WillExist => Fate is ObjectFate.Create or ObjectFate.Present;
+    /// <summary>The volume of a claim, if the running cluster lacks it.</summary>
+    internal string? MissingVolume { get; set; }
 
-    internal void Decide(ObjectFate fate, string? note = null) => (Fate, Note) = (fate, note);
+    internal bool IsPut => Fate is UndoAction.Create or UndoAction.Update;
+
+    internal bool WillExist => IsPut || Incarnation > 0;
+
+    internal bool CanOwn => IsPut || (Incarnation > 0 && !IsReplaced);
+
+    internal void WasWritten(long revision) =>
+        (Incarnation, IsReplaced) = (Incarnation > 0 ? Incarnation : revision, false);
+
+    internal void Decide(UndoAction fate, string? note = null) => (Fate, Note) = (fate, note);
 }
 
-internal sealed record OwnerReference(string Kind, string Name, string Uid);
+/// <param name="Resource">The resource as it is named in keys.</param>
+internal readonly record struct ObjectName(string Resource, string? Namespace, string Name);
+
+internal sealed record OwnerReference(string Kind, string Name, string Uid)
+{
+    /// <summary>A resource's name is the plural of its kind, and a plural changes at most the last letter.</summary>
+    public bool MayBeIn(string resource) => Resources.TitleOf(resource)
+        .StartsWith(Kind[..Math.Max(0, Kind.Length - 1)], StringComparison.OrdinalIgnoreCase);
+}

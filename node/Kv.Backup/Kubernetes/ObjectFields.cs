@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using Google.Protobuf;
@@ -9,6 +11,16 @@ namespace Kv.Backup;
 /// field is named by both its number and its name.</summary>
 internal readonly struct ObjectFields
 {
+    private static readonly Dictionary<int, string> Intent = new()
+    {
+        [5] = "uid",
+        [9] = "deletionTimestamp",
+        [11] = "labels",
+        [12] = "annotations",
+        [13] = "ownerReferences",
+        [14] = "finalizers",
+    };
+
     private readonly ReadOnlyMemory<byte> _protobuf;
     private readonly JsonElement? _json;
 
@@ -23,6 +35,12 @@ internal readonly struct ObjectFields
     public string Uid => Metadata.Text(5, "uid");
 
     public bool IsBeingDeleted => Metadata.Has(9, "deletionTimestamp");
+
+    public OwnerReference[] Owners =>
+    [
+        .. Metadata.All(13, "ownerReferences")
+            .Select(each => new OwnerReference(each.Text(1, "kind"), each.Text(3, "name"), each.Text(4, "uid"))),
+    ];
 
     /// <summary>The value of a field that is a string.</summary>
     public string Value => _json?.ToString() ?? Encoding.UTF8.GetString(_protobuf.Span);
@@ -43,6 +61,24 @@ internal readonly struct ObjectFields
         {
             return null;
         }
+    }
+
+    /// <summary>Hashes what users have asked of an object. That leaves out the status, which controllers write.
+    /// </summary>
+    public static UInt128 IntentOf(string resource, ByteString value)
+    {
+        if (Of(value) is not { } fields || (fields._json is null && !Resources.HasStatus(resource)))
+            return BitConverter.ToUInt128(SHA256.HashData(value.Span));
+        ObjectFields metadata = fields.Metadata;
+        IEnumerable<ObjectFields> content = fields._json is { } json
+            ? json.EnumerateObject().Where(each => each.Name is not ("metadata" or "status"))
+                .Select(each => new ObjectFields(default, each.Value))
+            : [fields.Spec];
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        hash.AppendData(BitConverter.GetBytes(metadata.Number(7, "generation")));
+        foreach (ObjectFields part in content.Concat(Intent.SelectMany(each => metadata.All(each.Key, each.Value))))
+            hash.AppendData(part._json is { } raw ? JsonMarshal.GetRawUtf8Value(raw) : part._protobuf.Span);
+        return BitConverter.ToUInt128(hash.GetCurrentHash());
     }
 
     /// <summary>Returns an empty part if the field is missing.</summary>

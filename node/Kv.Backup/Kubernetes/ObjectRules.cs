@@ -2,47 +2,61 @@ using Mvccpb;
 
 namespace Kv.Backup;
 
-/// <summary>Decides by an object's kind and content whether it comes back. <see cref="NamespacePlan"/> then looks at
+/// <summary>Decides by an object's kind and content whether it comes back. <see cref="ObjectGraph"/> then looks at
 /// its owners.</summary>
-internal sealed class ObjectRules(ControlPlane plane, string space, KeyReader old, KeyReader live)
+internal sealed class ObjectRules(ControlPlane plane, KeyReader old, KeyReader live)
 {
-    private Dictionary<string, string>? _addressHolders;
+    private Dictionary<string, ObjectName?>? _addressHolders;
 
     /// <param name="fields">Null if the value is encrypted.</param>
     /// <param name="now">What the key holds in the running cluster.</param>
-    public async Task<(ObjectFate Fate, string? Note)> DecideAsync(
+    public async Task<(UndoAction Fate, string? Note)> DecideAsync(
         LostObject lost, KeyValue stored, ObjectFields? fields, KeyValue? now)
     {
         if (await IsLeftAsync(lost, fields))
-            return (ObjectFate.Left, null);
+            return (UndoAction.Left, null);
         if (now is not null && fields?.IsBeingDeleted != true)
             return Compare(lost, stored, now);
         lost.Expires = lost.Resource == "jobs" && fields?.Spec.Has(8, "ttlSecondsAfterFinished") == true;
         return (lost.Resource, fields) switch
         {
-            (Resources.Claims, { IsBeingDeleted: true } claim) => (ObjectFate.Withheld,
+            (Resources.Claims, { IsBeingDeleted: true } claim) => (UndoAction.Withheld,
                 $"it was already being deleted; to get its volume {claim.Spec.Text(3, "volumeName")}, name an earlier "
                 + "moment"),
-            (_, { IsBeingDeleted: true }) => (ObjectFate.Left, null),
-            ("pods", _) => (ObjectFate.Withheld, "it has no owner, and its containers are gone; create it again"),
-            ("jobs", null) => (ObjectFate.Withheld, "it is encrypted, so it may be unfinished, and would run again"),
+            (_, { IsBeingDeleted: true }) => (UndoAction.Left, null),
+            ("pods", _) => (UndoAction.Withheld, "it has no owner, and its containers are gone; create it again"),
+            ("jobs", null) => (UndoAction.Withheld, "it is encrypted, so it may be unfinished, and would run again"),
             ("jobs", { } job) when !HasFinished(job) =>
-                (ObjectFate.Withheld, "it had not finished, and would repeat its work"),
-            (Resources.Services, null) => (ObjectFate.Create, "it is encrypted, so check that its address is free"),
-            (Resources.Services, { } service) when await FindTakenAddressAsync(service) is { } taken =>
-                (ObjectFate.Withheld, taken),
-            (Resources.Claims, null) => (ObjectFate.Create, "it is encrypted, so check that its volume still exists"),
-            (Resources.Claims, { } claim) => (ObjectFate.Create, await FindVolumeFaultAsync(claim)),
-            _ => (ObjectFate.Create, null),
+                (UndoAction.Withheld, "it had not finished, and would repeat its work"),
+            (Resources.Services, null) => (UndoAction.Create, "it is encrypted, so check that its address is free"),
+            (Resources.Services, { } service) when await FindTakenAddressAsync(lost, service) is { } taken =>
+                (UndoAction.Withheld, taken),
+            (Resources.Claims, null) => (UndoAction.Create, "it is encrypted, so check that its volume still exists"),
+            (Resources.Claims, { } claim) => (UndoAction.Create, await FindVolumeFaultAsync(lost, claim)),
+            (Resources.Volumes or Resources.SnapshotContents, _) when !IsRetained(fields ?? default) =>
+                (UndoAction.Withheld, "its data may have been deleted with it, or would be now; create it again"),
+            _ => (UndoAction.Create, null),
         };
     }
 
+    /// <summary>Whether Kubernetes keeps an object up to date by itself. Old endpoints, for example, would send traffic
+    /// to addresses that other pods may have by now.</summary>
+    public async Task<bool> IsLeftAsync(LostObject lost, ObjectFields? value) => (lost.Resource, lost.References) switch
+    {
+        ("pods", _) => value is null || lost.References.Count > 0,
+        ("endpointslices", [{ Kind: "Service" } owner]) => await HasSelectorAsync(lost.Namespace, owner.Name),
+        ("endpointslices", [{ Kind: "Endpoints" }]) => true,
+        ("endpointslices", _) => value is null || (lost.Namespace, lost.Name) == ("default", "kubernetes"),
+        (Resources.Endpoints, _) => await HasSelectorAsync(lost.Namespace, lost.Name),
+        _ => Resources.IsObserved(lost.Resource),
+    };
+
     /// <summary>Decides about an object whose key exists in the running cluster.</summary>
-    private static (ObjectFate Fate, string? Note) Compare(LostObject lost, KeyValue stored, KeyValue now)
+    public static (UndoAction Fate, string? Note) Compare(LostObject lost, KeyValue stored, KeyValue now)
     {
         var fields = ObjectFields.Of(now.Value);
         if (fields?.IsBeingDeleted == true)
-            return (ObjectFate.Withheld, "it is still being deleted; run the undo again when it is gone");
+            return (UndoAction.Withheld, "it is still being deleted; run the undo again when it is gone");
         bool isReadable = lost.Uid is not null && fields is not null;
         bool isSame = isReadable
             ? lost.Uid == fields?.Uid
@@ -52,9 +66,13 @@ internal sealed class ObjectRules(ControlPlane plane, string space, KeyReader ol
             || Resources.IsInEveryNamespace(lost.Resource, lost.Name);
         string holder = isReadable ? "a new object has" : "an encrypted object, which may be a new one, has";
         return isSame || isReplaceable
-            ? (ObjectFate.Present, null)
-            : (ObjectFate.Withheld, $"{holder} its name; delete that one, and run the undo again");
+            ? (UndoAction.Present, null)
+            : (UndoAction.Withheld, $"{holder} its name; delete that one, and run the undo again");
     }
+
+    private static bool IsRetained(ObjectFields volume) =>
+        volume.Spec.Text(5, "persistentVolumeReclaimPolicy") == "Retain"
+        || volume.Spec.Text(0, "deletionPolicy") == "Retain";
 
     private static bool HasFinished(ObjectFields job) => job.Status.All(1, "conditions")
         .Exists(each => each.Text(1, "type") is "Complete" or "Failed" && each.Text(2, "status") == "True");
@@ -66,22 +84,12 @@ internal sealed class ObjectRules(ControlPlane plane, string space, KeyReader ol
                 .Append(service.Spec.Number(12, "healthCheckNodePort"))
                 .Where(port => port > 0).Select(port => $"node port {port}"));
 
-    // Old endpoints would send traffic to addresses that other pods may have by now.
-    private async Task<bool> IsLeftAsync(LostObject lost, ObjectFields? fields) => lost.Resource switch
-    {
-        "events" or "leases" => true,
-        "pods" => fields is null || lost.References.Count > 0,
-        "endpointslices" when lost.References is [{ Kind: "Service" } owner] => await HasSelectorAsync(owner.Name),
-        "endpointslices" => fields is null || lost.References is [{ Kind: "Endpoints" }],
-        Resources.Endpoints => await HasSelectorAsync(lost.Name),
-        _ => false,
-    };
+    private async Task<bool> HasSelectorAsync(string? space, string service) =>
+        (space, service) == ("default", "kubernetes") // the API servers write these endpoints themselves
+        || (await old.GetAsync(plane.KeyOf(Resources.Services, $"{space}/{service}")) is { } stored
+            && ObjectFields.Of(stored.Value)?.Spec.Has(2, "selector") != false);
 
-    private async Task<bool> HasSelectorAsync(string service) =>
-        await old.GetAsync(plane.KeyOf(Resources.Services, $"{space}/{service}")) is { } stored
-        && ObjectFields.Of(stored.Value)?.Spec.Has(2, "selector") != false;
-
-    private async Task<string?> FindTakenAddressAsync(ObjectFields service)
+    private async Task<string?> FindTakenAddressAsync(LostObject lost, ObjectFields service)
     {
         if (_addressHolders is null)
         {
@@ -89,24 +97,31 @@ internal sealed class ObjectRules(ControlPlane plane, string space, KeyReader ol
             await foreach (KeyValue other in live.ListAsync(plane.KeyOf(Resources.Services, "")))
             {
                 foreach (string address in AddressesOf(ObjectFields.Of(other.Value) ?? default))
-                    _addressHolders[address] = $"{plane.Parse(other)?.Namespace}/{plane.Parse(other)?.Name}";
+                    _addressHolders[address] = plane.Parse(other.Key);
             }
         }
 
-        return AddressesOf(service).FirstOrDefault(_addressHolders.ContainsKey) is { } taken
-            ? $"the Service {_addressHolders[taken]} has taken its {taken}; create it again, or delete that Service "
-                + "and run the undo again"
-            : null;
+        foreach (string address in AddressesOf(service))
+        {
+            if (_addressHolders.GetValueOrDefault(address) is { } holder && plane.KeyOf(holder) != lost.Key)
+            {
+                return $"the Service {holder.Namespace}/{holder.Name} has taken its {address}; create it again, or "
+                    + "delete that Service and run the undo again";
+            }
+        }
+
+        return null;
     }
 
     // Such a claim comes back all the same. Without it, a StatefulSet would start on a new, empty volume.
-    private async Task<string?> FindVolumeFaultAsync(ObjectFields claim)
+    private async Task<string?> FindVolumeFaultAsync(LostObject lost, ObjectFields claim)
     {
         if (claim.Spec.Text(3, "volumeName") is not { Length: > 0 } name)
             return null;
         KeyValue? stored = await live.GetAsync(plane.KeyOf(Resources.Volumes, name));
         ObjectFields volume = (stored is null ? null : ObjectFields.Of(stored.Value)) ?? default;
         string holder = volume.Spec.Part(4, "claimRef").Text(4, "uid");
+        lost.MissingVolume = stored is null ? name : null;
         if (stored is null || volume.IsBeingDeleted)
             return Describe("was deleted");
         return holder == "" || holder == claim.Uid ? null : Describe("belongs to another claim now");

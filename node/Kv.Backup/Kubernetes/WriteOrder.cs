@@ -1,6 +1,6 @@
 namespace Kv.Backup;
 
-/// <summary>Orders the writes of a namespace, and divides them into transactions. Controllers run meanwhile, and act in
+/// <summary>Orders the writes of objects, and divides them into transactions. Controllers run meanwhile, and act in
 /// both directions: the garbage collector deletes an object whose owner is missing, and an owner's controller replaces
 /// a missing claim or Secret with a new one. So an owner and its objects appear together wherever they fit.</summary>
 internal static class WriteOrder
@@ -32,7 +32,7 @@ internal static class WriteOrder
     /// <summary>Returns the transactions in which the objects that come back are written.</summary>
     public static IEnumerable<LostObject[]> BatchesOf(IReadOnlyList<LostObject> objects)
     {
-        List<LostObject> order = OwnersFirst([.. objects.Where(each => each.Fate == ObjectFate.Create)]);
+        List<LostObject> order = OwnersFirst([.. objects.Where(each => each.IsPut)]);
         Dictionary<LostObject, Place> places = PlacesOf(order);
         List<LostObject> batch = [];
         foreach (IGrouping<long, LostObject> family in order.OrderBy(each => places[each].Turn)

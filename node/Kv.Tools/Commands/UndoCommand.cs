@@ -69,6 +69,26 @@ internal sealed class UndoCommand(JobCommand job, ArchiveSource source, TextWrit
         }
     }
 
+    // The objects of a Kubernetes API server follow rules of their own, because controllers act on each write.
+    private static async Task UndoPrefixAsync(
+        KeyReader old, MemberSession session, UndoOptions options, UndoReport report, CancellationToken token)
+    {
+        (var live, var compared) = (KeyReader.Of(session, 0, token), KeyReader.Of(session, options.Revision, token));
+        IReadOnlyList<ControlPlane> planes = await ControlPlane.OverlappingAsync(old, live, options.Prefix);
+
+        // All reads at the compared revision come first, because a compaction may end them.
+        List<LostObject> objects = [];
+        foreach (ControlPlane plane in planes)
+            objects.AddRange(await new RollbackPlan(plane, Within(plane), old, live).ReadAsync(compared));
+        await new PrefixUndo(old, session, Within(plane: null)).RunAsync(report.Add, token);
+        if (options.Writes)
+            await ObjectWriter.Of(old, session, token).WriteAsync(objects);
+        report.Add(objects);
+
+        UndoOptions Within(ControlPlane? plane) =>
+            options with { IsWanted = key => ControlPlane.Of(key, planes) == plane && options.IsWanted(key) };
+    }
+
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken token)
     {
         var report = new UndoReport(output, Environment.GetEnvironmentVariable(UndoReport.FormatVariable));
@@ -126,7 +146,7 @@ internal sealed class UndoCommand(JobCommand job, ArchiveSource source, TextWrit
                     DeletesNew = parsed.GetValue(_deletes),
                     Writes = applied is not null,
                 };
-                await new PrefixUndo(old, session, options).RunAsync(report.Add, token);
+                await UndoPrefixAsync(old, session, options, report, token);
                 return at;
             }
 
@@ -135,10 +155,10 @@ internal sealed class UndoCommand(JobCommand job, ArchiveSource source, TextWrit
             // The undo only creates objects, so it can plan from the present state. The revision of the listing would
             // miss a taken address, and an API server compacts it within minutes.
             var live = KeyReader.Of(session, revision: 0, token);
-            NamespacePlan plan = await NamespacePlan.ReadAsync(plane, space, old, live, isMomentNamed);
+            IReadOnlyList<LostObject> plan = await NamespacePlan.ReadAsync(plane, space, old, live, isMomentNamed);
             if (applied is not null)
-                await NamespaceWriter.Of(old, session, token).WriteAsync(plan);
-            report.Add(plane, plan.Objects, parsed.GetValue(_verbose));
+                await ObjectWriter.Of(old, session, token).WriteAsync(plan);
+            report.Add(plane, plan, parsed.GetValue(_verbose));
             return at;
         }
     }

@@ -22,7 +22,7 @@ internal sealed class UndoReport(TextWriter output, string? format)
 
     private const int NotesMax = 10;
 
-    private readonly SortedDictionary<Enum, long> _counts = [];
+    private readonly SortedDictionary<UndoAction, long> _counts = [];
 
     private readonly bool _isJson = format switch
     {
@@ -31,19 +31,20 @@ internal sealed class UndoReport(TextWriter output, string? format)
         _ => throw new CommandFailedException($"{FormatVariable} must be text or json, not '{format}'"),
     };
 
-    public bool HasConflicts => _counts.Keys.Any(each =>
-        each is UndoAction.Conflict or UndoAction.TooLarge or ObjectFate.Conflict or ObjectFate.Vanished);
+    public bool HasConflicts =>
+        _counts.Keys.Any(each => each is UndoAction.Conflict or UndoAction.TooLarge or UndoAction.Vanished);
 
     public void Begin(RestorePoint point) =>
         output.WriteLine(_isJson ? $"{{\"point\":{SnapshotJson.Of(point)}}}" : $"# back to {SnapshotJson.Of(point)}");
 
-    public void Add(UndoAction action, ByteString key)
+    public void Add(UndoAction action, ByteString key) => Add(action, key, note: null);
+
+    /// <summary>Prints the key of each object, but only counts those that are left to Kubernetes.</summary>
+    public void Add(IEnumerable<LostObject> objects)
     {
-        _counts[action] = _counts.GetValueOrDefault(action) + 1;
-        string quoted = GoString.Quote(key.ToText());
-        output.WriteLine(_isJson
-            ? new JsonObject { ["action"] = WordOf(action), ["key"] = quoted[1..^1] }.ToJsonString()
-            : $"{WordOf(action)} {quoted}");
+        // What needs attention comes last, where a long listing leaves it on the screen.
+        foreach (LostObject lost in objects.OrderBy(each => each.Note is not null))
+            Add(lost.Fate, lost.Key, lost.Note);
     }
 
     /// <summary>Prints the objects of a namespace: a line for each kind, and one for each object that has a note.
@@ -55,7 +56,7 @@ internal sealed class UndoReport(TextWriter output, string? format)
         int width = objects.Max(each => each.Kind.Length);
         foreach (IGrouping<string, LostObject> kind in objects.GroupBy(each => each.Kind))
         {
-            SortedDictionary<Enum, long> counts = [];
+            SortedDictionary<UndoAction, long> counts = [];
             foreach (LostObject lost in kind)
             {
                 counts[lost.Fate] = counts.GetValueOrDefault(lost.Fate) + 1;
@@ -72,13 +73,13 @@ internal sealed class UndoReport(TextWriter output, string? format)
         [
             .. objects.Where(each => namesAll || each.Note is not null).OrderBy(each => each switch
             {
-                { Fate: ObjectFate.Vanished } => 0,
-                { Fate: ObjectFate.Conflict } => 1,
+                { Fate: UndoAction.Vanished } => 0,
+                { Fate: UndoAction.Conflict } => 1,
                 { IsClaim: true } => 2,
                 _ => 3,
             }),
         ];
-        int shown = namesAll ? named.Length : NotesMax + named.Count(each => each.Fate == ObjectFate.Vanished);
+        int shown = namesAll ? named.Length : NotesMax + named.Count(each => each.Fate == UndoAction.Vanished);
         foreach (LostObject lost in named.Take(shown))
         {
             Print(
@@ -107,14 +108,28 @@ internal sealed class UndoReport(TextWriter output, string? format)
             : $"# {summary}. Nothing was written. To write it, add --apply={revision}");
     }
 
-    private static string WordOf(Enum action) => JsonNamingPolicy.KebabCaseLower.ConvertName(action.ToString());
+    private static string WordOf(UndoAction action) =>
+        JsonNamingPolicy.KebabCaseLower.ConvertName(action.ToString());
 
-    private static string ToText(SortedDictionary<Enum, long> counts) => counts.Count == 0
+    private static string ToText(SortedDictionary<UndoAction, long> counts) => counts.Count == 0
         ? "no key differs"
         : string.Join(", ", counts.Select(each => $"{each.Value} {WordOf(each.Key)}"));
 
-    private static JsonObject ToJson(SortedDictionary<Enum, long> counts) =>
+    private static JsonObject ToJson(SortedDictionary<UndoAction, long> counts) =>
         [.. counts.Select(each => KeyValuePair.Create(WordOf(each.Key), (JsonNode?)each.Value))];
+
+    private void Add(UndoAction action, ByteString key, string? note)
+    {
+        _counts[action] = _counts.GetValueOrDefault(action) + 1;
+        if (action is UndoAction.Left or UndoAction.Present)
+            return;
+        string quoted = GoString.Quote(key.ToText());
+        var facts = new JsonObject { ["action"] = WordOf(action), ["key"] = quoted[1..^1] };
+        string? escaped = note is null ? null : GoString.Quote(note)[1..^1];
+        if (escaped is not null)
+            facts["note"] = escaped;
+        output.WriteLine(_isJson ? facts.ToJsonString() : $"{WordOf(action)} {quoted}{escaped?.Insert(0, ": ")}");
+    }
 
     // Any client of the store can choose the names, so control characters are escaped.
     private void Print(JsonObject facts, string text)

@@ -18,12 +18,7 @@ internal sealed class UndoOutput
         string[] lines = log.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         JsonNode?[] parsed = [.. lines.Select(TryParse)];
         Point = parsed.Select(each => each.At("point")).OfType<JsonNode>().FirstOrDefault();
-        Lines =
-        [
-            .. parsed.Select(each =>
-                    each.At("action") is null ? each.Text("text") : $"{each.Text("action")} \"{each.Text("key")}\"")
-                .Where(line => line != ""),
-        ];
+        Lines = [.. parsed.Select(TextOf).Where(line => line != "")];
         _summary = parsed.LastOrDefault(each => each.At("counts") is JsonObject);
         OtherText = string.Join(' ', lines.Where((_, index) => parsed[index] is null).TakeLast(3));
     }
@@ -62,4 +57,11 @@ internal sealed class UndoOutput
             return null;
         }
     }
+
+    private static string TextOf(JsonNode? line) => (line.Text("action"), line.Text("note")) switch
+    {
+        ("", _) => line.Text("text"),
+        (var action, "") => $"{action} \"{line.Text("key")}\"",
+        var (action, note) => $"{action} \"{line.Text("key")}\": {note}",
+    };
 }

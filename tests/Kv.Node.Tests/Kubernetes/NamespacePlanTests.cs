@@ -25,29 +25,29 @@ public sealed class NamespacePlanTests
     }
 
     [Theory]
-    [InlineData("events/shop/a", "{}", ObjectFate.Left)]
-    [InlineData("secrets/shop/a", Deleting, ObjectFate.Left)]
-    [InlineData(Claim, Deleting, ObjectFate.Withheld)]
-    [InlineData("services/specs/shop/a", """{"spec":{"healthCheckNodePort":30005}}""", ObjectFate.Withheld)]
-    [InlineData("pods/shop/a", "{}", ObjectFate.Withheld)]
-    [InlineData("jobs/shop/a", "{}", ObjectFate.Withheld)]
+    [InlineData("events/shop/a", "{}", UndoAction.Left)]
+    [InlineData("secrets/shop/a", Deleting, UndoAction.Left)]
+    [InlineData(Claim, Deleting, UndoAction.Withheld)]
+    [InlineData("services/specs/shop/a", """{"spec":{"healthCheckNodePort":30005}}""", UndoAction.Withheld)]
+    [InlineData("pods/shop/a", "{}", UndoAction.Withheld)]
+    [InlineData("jobs/shop/a", "{}", UndoAction.Withheld)]
     [InlineData(
-        "jobs/shop/a", """{"status":{"conditions":[{"type":"Failed","status":"False"}]}}""", ObjectFate.Withheld)]
+        "jobs/shop/a", """{"status":{"conditions":[{"type":"Failed","status":"False"}]}}""", UndoAction.Withheld)]
     [InlineData(
-        "jobs/shop/a", """{"status":{"conditions":[{"type":"Complete","status":"True"}]}}""", ObjectFate.Create)]
-    [InlineData("services/endpoints/shop/a", "{}", ObjectFate.Create)]
-    [InlineData("services/endpoints/shop/web", "{}", ObjectFate.Left)]
-    [InlineData("services/specs/shop/a", """{"spec":{"clusterIP":"10.0.0.5"}}""", ObjectFate.Withheld)]
-    [InlineData("services/specs/shop/a", """{"spec":{"ports":[{"nodePort":30005}]}}""", ObjectFate.Withheld)]
-    [InlineData("services/specs/shop/a", """{"spec":{"clusterIP":"10.0.0.6"}}""", ObjectFate.Create)]
-    public async Task The_kind_and_the_content_decide(string name, string json, ObjectFate fate)
+        "jobs/shop/a", """{"status":{"conditions":[{"type":"Complete","status":"True"}]}}""", UndoAction.Create)]
+    [InlineData("services/endpoints/shop/a", "{}", UndoAction.Create)]
+    [InlineData("services/endpoints/shop/web", "{}", UndoAction.Left)]
+    [InlineData("services/specs/shop/a", """{"spec":{"clusterIP":"10.0.0.5"}}""", UndoAction.Withheld)]
+    [InlineData("services/specs/shop/a", """{"spec":{"ports":[{"nodePort":30005}]}}""", UndoAction.Withheld)]
+    [InlineData("services/specs/shop/a", """{"spec":{"clusterIP":"10.0.0.6"}}""", UndoAction.Create)]
+    public async Task The_kind_and_the_content_decide(string name, string json, UndoAction fate)
     {
         _old.Put("services/specs/shop/web", """{"spec":{"selector":{"a":"b"}}}""").Put(name, json);
         _live.Put("services/specs/other/x", """{"spec":{"clusterIPs":["10.0.0.5"],"ports":[{"nodePort":30005}]}}""");
 
         LostObject lost = await FindAsync(name);
 
-        Assert.Equal((fate, fate == ObjectFate.Withheld), (lost.Fate, lost.Note is not null));
+        Assert.Equal((fate, fate == UndoAction.Withheld), (lost.Fate, lost.Note is not null));
     }
 
     [Theory]
@@ -62,19 +62,19 @@ public sealed class NamespacePlanTests
 
         LostObject claim = await FindAsync(Claim);
 
-        Assert.Equal(ObjectFate.Create, claim.Fate);
+        Assert.Equal(UndoAction.Create, claim.Fate);
         Assert.Contains($"pv-1 {fault}", claim.Note);
     }
 
     [Theory]
-    [InlineData("example.com/sites/main", "{}", ObjectFate.Create)]
-    [InlineData("example.com/sites/main", null, ObjectFate.Withheld)]
-    [InlineData("example.com/sites/main", NewUid, ObjectFate.Withheld)]
-    [InlineData("namespaces/shop", NewUid, ObjectFate.Withheld)]
-    [InlineData(Set, NewUid, ObjectFate.Withheld)]
-    [InlineData(Set, Deleting, ObjectFate.Withheld)]
-    [InlineData("pods/shop/bare", null, ObjectFate.Withheld)]
-    public async Task A_claim_comes_back_only_with_its_owner(string owner, string? now, ObjectFate fate)
+    [InlineData("example.com/sites/main", "{}", UndoAction.Create)]
+    [InlineData("example.com/sites/main", null, UndoAction.Withheld)]
+    [InlineData("example.com/sites/main", NewUid, UndoAction.Withheld)]
+    [InlineData("namespaces/shop", NewUid, UndoAction.Withheld)]
+    [InlineData(Set, NewUid, UndoAction.Withheld)]
+    [InlineData(Set, Deleting, UndoAction.Withheld)]
+    [InlineData("pods/shop/bare", null, UndoAction.Withheld)]
+    public async Task A_claim_comes_back_only_with_its_owner(string owner, string? now, UndoAction fate)
     {
         _old.Put(owner).Put(Claim, "{}", owner);
         if (now is not null)
@@ -93,7 +93,7 @@ public sealed class NamespacePlanTests
         Assert.Contains("name an earlier one", await RefusalAsync());
         _old.PutEncrypted("namespaces/shop");
         Assert.Contains("name a moment before the deletion", await RefusalAsync());
-        Assert.Single((await _old.PlanAsync(_live, isMomentNamed: true)).Objects);
+        Assert.Single((await _old.PlanAsync(_live, isMomentNamed: true)));
 
         async Task<string> RefusalAsync() =>
             (await Assert.ThrowsAsync<CommandFailedException>(() => _old.PlanAsync(_live))).Message;
@@ -103,7 +103,7 @@ public sealed class NamespacePlanTests
     public async Task Objects_that_appear_after_the_plan_are_kept_and_their_dependents_wait()
     {
         _old.Put("serviceaccounts/shop/default").Put(Set).Put(Claim, "{}", Set).Put("secrets/shop/a");
-        NamespacePlan plan = await _old.PlanAsync(_live);
+        IReadOnlyList<LostObject> plan = await _old.PlanAsync(_live);
         _live.Put("serviceaccounts/shop/default", NewUid).Put(Set, NewUid);
 
         await _old.WriteAsync(plan, _live);
@@ -121,7 +121,7 @@ public sealed class NamespacePlanTests
     [Fact]
     public async Task A_claim_is_not_written_if_its_owner_is_replaced_after_the_plan()
     {
-        NamespacePlan plan = await _old.Put(Set).Put(Claim, "{}", Set).PlanAsync(_live.Put(Set));
+        IReadOnlyList<LostObject> plan = await _old.Put(Set).Put(Claim, "{}", Set).PlanAsync(_live.Put(Set));
         _live.Delete(Set);
         _live.Put(Set, NewUid);
 
@@ -155,7 +155,7 @@ public sealed class NamespacePlanTests
         _old.Put(Set).PutEncrypted("secrets/shop/a").Put(
             "jobs/shop/a",
             """{"spec":{"ttlSecondsAfterFinished":0},"status":{"conditions":[{"type":"Failed","status":"True"}]}}""");
-        NamespacePlan plan = await _old.PlanAsync(_live);
+        IReadOnlyList<LostObject> plan = await _old.PlanAsync(_live);
 
         await _old.WriteAsync(plan, _live, settle: () =>
         {
@@ -182,11 +182,11 @@ public sealed class NamespacePlanTests
         Assert.Distinct(claims.Select(claim => _live[claim]!.ModRevision));
     }
 
-    private static IEnumerable<string> FatesOf(NamespacePlan plan) =>
-        plan.Objects.Select(each => $"{each.Kind}/{each.Name} {each.Fate}");
+    private static IEnumerable<string> FatesOf(IReadOnlyList<LostObject> plan) =>
+        plan.Select(each => $"{each.Kind}/{each.Name} {each.Fate}");
 
     private async Task<IEnumerable<string>> FatesAsync() => FatesOf(await _old.PlanAsync(_live));
 
     private async Task<LostObject> FindAsync(string name) =>
-        (await _old.PlanAsync(_live)).Objects.Single(each => each.Key == _old[name]!.Key);
+        (await _old.PlanAsync(_live)).Single(each => each.Key == _old[name]!.Key);
 }

@@ -26,7 +26,7 @@ public sealed class NamespaceUndoProperties
                 if (--writesLeft <= 0)
                     throw new IOException("interrupted");
             };
-            NamespacePlan plan = await old.PlanAsync(live);
+            IReadOnlyList<LostObject> plan = await old.PlanAsync(live);
             Exception? fault = await Record.ExceptionAsync(() => old.WriteAsync(plan, live));
             Assert.True(fault is null or IOException, $"{fault}");
         }

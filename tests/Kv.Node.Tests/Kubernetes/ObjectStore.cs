@@ -42,11 +42,26 @@ internal sealed class ObjectStore
 
     public void Delete(string name) => _keys.Remove(Plane.Prefix + name);
 
-    public Task<NamespacePlan> PlanAsync(ObjectStore live, bool isMomentNamed = false) =>
+    public Task<IReadOnlyList<LostObject>> PlanAsync(ObjectStore live, bool isMomentNamed = false) =>
         NamespacePlan.ReadAsync(Plane, "shop", Reader, live.Reader, isMomentNamed);
 
-    public Task WriteAsync(NamespacePlan plan, ObjectStore live, Action? settle = null) =>
-        new NamespaceWriter(Reader, live.Reader, request => Task.FromResult(live.Transact(request)), () =>
+    public Task<IReadOnlyList<LostObject>> PlanRollbackAsync(ObjectStore live, bool deletesNew = true)
+    {
+        var options = new UndoOptions(ByteString.CopyFromUtf8(Plane.Prefix), Revision: 0) { DeletesNew = deletesNew };
+        return new RollbackPlan(Plane, options, Reader, live.Reader).ReadAsync(live.Reader);
+    }
+
+    /// <summary>Returns a store with the same keys, which stands for this one at a later time.</summary>
+    public ObjectStore Copy()
+    {
+        var copy = new ObjectStore { _revision = _revision };
+        foreach ((string key, KeyValue stored) in _keys)
+            copy._keys[key] = stored;
+        return copy;
+    }
+
+    public Task WriteAsync(IReadOnlyList<LostObject> plan, ObjectStore live, Action? settle = null) =>
+        new ObjectWriter(Reader, live.Reader, request => Task.FromResult(live.Transact(request)), () =>
         {
             settle?.Invoke();
             return Task.CompletedTask;
@@ -93,7 +108,13 @@ internal sealed class ObjectStore
             return new TxnResponse();
         _revision++;
         foreach (RequestOp write in request.Success)
-            Store(write.RequestPut.Key, write.RequestPut.Value);
+        {
+            if (write.RequestPut is { } put)
+                Store(put.Key, put.Value);
+            else
+                _keys.Remove(write.RequestDeleteRange.Key.ToStringUtf8());
+        }
+
         var response = new TxnResponse { Succeeded = true, Header = new() { Revision = _revision } };
         OnWritten?.Invoke();
         return response;

@@ -1,42 +1,7 @@
-using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Mvccpb;
 
 namespace Kv.Backup;
-
-/// <summary>What an undo does with a key, or why it leaves it alone.</summary>
-public enum UndoAction
-{
-    Create,
-    Update,
-    Delete,
-
-    /// <summary>The key did not exist at the target moment, and --delete-new was not given.</summary>
-    KeepNew,
-
-    /// <summary>The key had a lease that has ended. Without the lease it would stay forever.</summary>
-    LeaseEnded,
-
-    /// <summary>The key has changed since the revision that was compared.</summary>
-    Conflict,
-
-    /// <summary>The cluster rejects the old value as too large, for example because its request limit was
-    /// lowered.</summary>
-    TooLarge,
-}
-
-/// <summary>The options of <c>archive undo</c>.</summary>
-/// <param name="Revision">The revision of the cluster to compare with. Keys that have changed since are not written.
-/// </param>
-public sealed record UndoOptions(ByteString Prefix, long Revision)
-{
-    public Func<ByteString, bool> IsWanted { get; init; } = _ => true;
-
-    public bool DeletesNew { get; init; }
-
-    /// <summary>If false, the changes are only listed.</summary>
-    public bool Writes { get; init; }
-}
 
 /// <summary>Compares a prefix in a replayed store with a running cluster, and writes the old values back in the order
 /// in which the keys were created. A key often refers to an older one, and a client such as Kubernetes' garbage
@@ -50,7 +15,8 @@ public sealed class PrefixUndo(KeyReader old, MemberSession cluster, UndoOptions
     {
         var writer = new UndoWriter(cluster, options);
         Queue<(Task<UndoAction> Outcome, ByteString Key)> running = new();
-        IAsyncEnumerable<(KeyValue?, KeyValue?)> changes = CompareAsync(cancellationToken);
+        IAsyncEnumerable<(KeyValue?, KeyValue?)> changes =
+            options.CompareAsync(old, KeyReader.Of(cluster, options.Revision, cancellationToken));
         try
         {
             await foreach ((KeyValue? then, KeyValue? now) in options.Writes ? InOrderAsync(changes) : changes)
@@ -97,25 +63,4 @@ public sealed class PrefixUndo(KeyReader old, MemberSession cluster, UndoOptions
             yield return (await old.GetAsync(key), now);
         }
     }
-
-    private async IAsyncEnumerable<(KeyValue? Then, KeyValue? Now)> CompareAsync(
-        [EnumeratorCancellation] CancellationToken token)
-    {
-        await using IAsyncEnumerator<KeyValue> past = ListAsync(old).GetAsyncEnumerator(token);
-        await using IAsyncEnumerator<KeyValue> live =
-            ListAsync(KeyReader.Of(cluster, options.Revision, token)).GetAsyncEnumerator(token);
-        (bool hasPast, bool hasLive) = (await past.MoveNextAsync(), await live.MoveNextAsync());
-        while (hasPast || hasLive)
-        {
-            int order = !hasLive ? -1 : !hasPast ? 1 : past.Current.Key.Span.SequenceCompareTo(live.Current.Key.Span);
-            (KeyValue? then, KeyValue? now) = (order <= 0 ? past.Current : null, order >= 0 ? live.Current : null);
-            if (then?.Value != now?.Value || then?.Lease != now?.Lease)
-                yield return (then, now);
-            hasPast = order <= 0 ? await past.MoveNextAsync() : hasPast;
-            hasLive = order >= 0 ? await live.MoveNextAsync() : hasLive;
-        }
-    }
-
-    private IAsyncEnumerable<KeyValue> ListAsync(KeyReader store) =>
-        store.ListAsync(options.Prefix).Where(each => options.IsWanted(each.Key));
 }
