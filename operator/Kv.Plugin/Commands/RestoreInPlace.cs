@@ -87,7 +87,7 @@ internal static class RestoreInPlace
                     "CRDs first");
             }
 
-            PlanList.Write(change.Screen, restore.Text(RestoreField.PlanSummary));
+            PlanList.Write(change.Screen, change.Kubectl.WithScope(restore.Text(RestoreField.PlanSummary)));
             await change.ConfirmAsync();
             return restore.Text(RestoreField.PlanId);
         }

@@ -41,6 +41,28 @@ public sealed class RestoreTests
     }
 
     [Theory]
+    [InlineData(true, KeyAccess.Write, "KvUsers: a, b. .* undo demo -n default --prefix /a/ --delete-new --to 41 ")]
+    [InlineData(false, KeyAccess.Write, "KvUsers: a, b.\n")]
+    [InlineData(true, KeyAccess.Read, "(?s)^(?!.*KvUsers)")]
+    public async Task A_plan_names_the_users_of_a_shared_store(bool hasArchive, KeyAccess second, string pattern)
+    {
+        using Harness world = await StartAsync(hasArchive);
+        foreach ((string name, KeyAccess access) in new[] { ("a", KeyAccess.ReadWrite), ("b", second) })
+        {
+            world.Api.Add(new V1KvUser
+            {
+                Metadata = new V1ObjectMeta { Name = name, NamespaceProperty = "default" },
+                Spec = new() { Cluster = "demo", Permissions = [new() { Prefix = $"/{name}/", Access = access }] },
+            });
+        }
+
+        world.Restores.Ask("one", hasArchive ? new() { Archive = new() } : SimulatedRestores.Daily);
+        await world.Restores.UntilAsync("one", AwaitingConfirmation);
+
+        Assert.Matches(pattern, world.Restores["one"].Status.Plan!.Summary);
+    }
+
+    [Theory]
     [InlineData(true, AwaitingConfirmation)]
     [InlineData(false, Failed)]
     public async Task A_long_restore_waits_a_while_for_its_evicted_pod_to_be_replaced(bool isReplaced, RestorePhase end)

@@ -1,6 +1,7 @@
 using Authpb;
 using Google.Protobuf;
 using k8s.Models;
+using Kv.Kubernetes;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 
@@ -16,6 +17,14 @@ internal static class EtcdUser
     public static string NameOf(V1KvUser user) => user.Spec.Username ?? user.Name();
 
     public static string RoleOf(string name) => RolePrefix + name;
+
+    /// <summary>Reads a cluster's KvUsers from the API server, without those that are being deleted.</summary>
+    public static async Task<V1KvUser[]> ListAsync(
+        IKubernetesClient client, ClusterLayout layout, CancellationToken token)
+    {
+        IList<V1KvUser> all = await client.ListAsync<V1KvUser>(layout.Namespace, cancellationToken: token);
+        return [.. all.Where(user => user.Spec.Cluster == layout.Name && user.DeletionTimestamp() is null)];
+    }
 
     /// <summary>Returns the holder of each etcd user name, which is the one KvUser that may use the name. If several
     /// KvUsers ask for the same name, a KvUser whose status shows that it already has the name wins, and otherwise the

@@ -32,7 +32,8 @@ internal static class RestorePlans
     /// <summary>Builds the plan, for a person to confirm, that restores the cluster from a snapshot. The plan names the
     /// snapshot's revision and the writes that will be lost.</summary>
     /// <param name="snapshot">The KvSnapshot that was restored; null if it no longer exists.</param>
-    public static RestoreStep OfSnapshot(RestoreContext context, V1KvSnapshot? snapshot)
+    /// <param name="users">The cluster's KvUsers.</param>
+    public static RestoreStep OfSnapshot(RestoreContext context, V1KvSnapshot? snapshot, IEnumerable<V1KvUser> users)
     {
         KvSnapshotStatus? status = snapshot?.Status;
         bool isOfAnother = snapshot is not null && !SnapshotLineage.IsOf(snapshot, context.Layout);
@@ -40,21 +41,26 @@ internal static class RestorePlans
             ? $"revision {revision} of the snapshot {snapshot!.Name()}, as of {status.StartedAt:u}"
             : $"the snapshot {context.From.Snapshot!.Name}";
         string? warning = isOfAnother ? "That snapshot was taken of another cluster." : null;
-        PlanSummary summary = OfBackup(context, result, status?.Revision, status?.ClusterId, warning);
+        string? moment = status?.Revision is null || isOfAnother ? null : $"--to {status.Revision}";
+        string? shared = SharedStore.Describe(context, users, moment);
+        PlanSummary summary = OfBackup(context, result, status?.Revision, status?.ClusterId, warning, shared);
         return Offer(context, summary, status?.Revision);
     }
 
     /// <summary>Builds the plan, for a person to confirm, that restores the cluster from its archive (the continuous
     /// backup of its log).</summary>
     /// <param name="point">The point in the archive that the restore's Job has reached.</param>
+    /// <param name="users">The cluster's KvUsers.</param>
     /// <param name="earlierUrl">The archive of the cluster that this one replaced when it was promoted, if the moment
     /// is from there; null for the cluster's own archive.</param>
-    public static RestoreStep OfArchive(RestoreContext context, ArchivePoint point, string? earlierUrl = null)
+    public static RestoreStep OfArchive(
+        RestoreContext context, ArchivePoint point, IEnumerable<V1KvUser> users, string? earlierUrl = null)
     {
         string archive = earlierUrl is null ? "" : $" in {earlierUrl}, the archive from before the promotion";
         string result = $"revision {point.Revision} of timeline {point.Timeline}{archive}, as of {point.Time:u}, " +
             $"with {point.Keys} keys and {point.Leases} leases";
-        return Offer(context, OfBackup(context, result, point.Revision, point.ClusterId, point.Warning), point);
+        string? shared = SharedStore.Describe(context, users, $"--to {point.Revision} --timeline {point.Timeline}");
+        return Offer(context, OfBackup(context, result, point.Revision, point.ClusterId, point.Warning, shared), point);
     }
 
     /// <summary>Builds the plan, for a person to confirm, that undoes an earlier recovery (a restore that replaced the
@@ -141,8 +147,9 @@ internal static class RestorePlans
     /// <param name="result">The words that name the restored data.</param>
     /// <param name="revision">The backup's revision; null if it is not known.</param>
     /// <param name="clusterId">The ID of the cluster from which the backup was taken.</param>
+    /// <param name="shared">The warning of <see cref="SharedStore"/>.</param>
     private static PlanSummary OfBackup(
-        RestoreContext context, string result, long? revision, string? clusterId, string? warning)
+        RestoreContext context, string result, long? revision, string? clusterId, string? warning, string? shared)
     {
         if (context.View.Observed.Past is { IsAwaited: true })
         {
@@ -165,7 +172,7 @@ internal static class RestorePlans
             $"All writes after {lastKept} will be lost{count}. {StateOf(context)}",
             OldVolumesStay)
         {
-            Warnings = [warning, context.KnownRevision == 0 ? MayKeepRevision : null],
+            Warnings = [warning, shared, context.KnownRevision == 0 ? MayKeepRevision : null],
         };
     }
 }

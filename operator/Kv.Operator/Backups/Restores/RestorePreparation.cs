@@ -1,5 +1,6 @@
 using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Operator.Access.Users;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Destinations;
 using Kv.Operator.Backups.Snapshots.Model;
@@ -125,6 +126,9 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         }
     }
 
+    private Task<V1KvUser[]> UsersAsync(RestoreContext context, CancellationToken token) =>
+        EtcdUser.ListAsync(client, context.Layout, token);
+
     /// <summary>Starts or follows the Job that restores a snapshot or the archived log onto a future member's volume.
     /// Once the Job has succeeded, the returned step has the plan that the user must confirm.</summary>
     private async Task<RestoreStep> FillAsync(RestoreContext context, string member, CancellationToken token)
@@ -134,7 +138,7 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
             : null;
         bool mayBeBeforePromotion = context is { From.Archive: not null, Layout.Spec.Standby: not null };
         if (mayBeBeforePromotion && await _jobs.FindFromReplacedAsync(context, member, token) is { } second)
-            return StepOfReplaced(context, member, second);
+            return StepOfReplaced(context, member, second, await UsersAsync(context, token));
         switch (await _jobs.FindAsync(context, member, token))
         {
             case JobState.Failed { Kind: JobFailure.NotInArchive } when mayBeBeforePromotion:
@@ -143,10 +147,10 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
                 string advice = await KeyAdviceAsync(context, snapshot, token);
                 return RestoreStep.Fail($"The data could not be restored: {failed.Cause}{advice}");
             case JobState.Done when context.From.Snapshot is not null:
-                return RestorePlans.OfSnapshot(context, snapshot);
+                return RestorePlans.OfSnapshot(context, snapshot, await UsersAsync(context, token));
             case JobState.Done done:
                 return JobResult.Parse<ArchivePoint>(done.Output) is { } point
-                    ? RestorePlans.OfArchive(context, point)
+                    ? RestorePlans.OfArchive(context, point, await UsersAsync(context, token))
                     : RestoreStep.Fail("The result of the restore's Job was lost");
             case JobState.Running running:
                 return Filling(member, running.Suffix);
@@ -214,7 +218,7 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         (RestoreSource? source, string? problem) =
             await new SnapshotFinder(client).FindInFollowedArchiveAsync(context.Layout, context.From.Archive!, token);
         if (source is null)
-            return StepOfReplaced(context, member, new JobState.Failed(problem!));
+            return StepOfReplaced(context, member, new JobState.Failed(problem!), users: []);
         source = source with
         {
             NewRevision = context.Restore.Status.Basis!.NewRevision ?? 0,
@@ -222,12 +226,13 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         };
         await _jobs.StartAsync(RestoreJobs.FillFromReplaced(context, member, source), context.Layout, token);
         await _jobs.DeleteFirstAsync(context, member, token);
-        return StepOfReplaced(context, member, new JobState.Running(""));
+        return StepOfReplaced(context, member, new JobState.Running(""), users: []);
     }
 
     /// <summary>Returns the KvRestore's next state from that of the Job which reads the replaced cluster's archive.
     /// </summary>
-    private static RestoreStep StepOfReplaced(RestoreContext context, string member, JobState job)
+    private static RestoreStep StepOfReplaced(
+        RestoreContext context, string member, JobState job, V1KvUser[] users)
     {
         StandbySpec followed = context.Layout.Spec.Standby!;
         string url =
@@ -245,7 +250,7 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
                     "shows the moments after the promotion");
             default:
                 return JobResult.Parse<ArchivePoint>(((JobState.Done)job).Output) is { } point
-                    ? RestorePlans.OfArchive(context, point, url)
+                    ? RestorePlans.OfArchive(context, point, users, url)
                     : RestoreStep.Fail("The result of the restore's Job was lost");
         }
     }

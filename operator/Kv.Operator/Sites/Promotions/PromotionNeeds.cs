@@ -2,6 +2,7 @@ using k8s.Models;
 using Kv.Client.Tls;
 using Kv.Kubernetes;
 using Kv.Operator.Access.Credentials;
+using Kv.Operator.Access.Users;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Destinations;
 using Kv.Operator.Backups.Restores;
@@ -40,7 +41,7 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
 
         problems.AddRange(ProblemsInReport(layout, view, standby.Data));
         problems.AddRange(await ReadProblemsAsync(layout, view, standby, token));
-        V1KvUser[] users = await ListUsersAsync(layout, token);
+        V1KvUser[] users = await EtcdUser.ListAsync(client, layout, token);
         if (UserDifferences.Describe(standby.Data, users) is { } differences)
             problems.Add(Assessment.Problem("UsersMissing", differences));
 
@@ -132,12 +133,6 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
         if (await VolumeQuota.FindShortageAsync(client, layout, storageClass, token) is { } shortage)
             problems.Add(Assessment.Problem(Reasons.NotAllowed, shortage));
         return problems;
-    }
-
-    private async Task<V1KvUser[]> ListUsersAsync(ClusterLayout layout, CancellationToken token)
-    {
-        IList<V1KvUser> all = await client.ListAsync<V1KvUser>(layout.Namespace, cancellationToken: token);
-        return [.. all.Where(user => user.Spec.Cluster == layout.Name && user.DeletionTimestamp() is null)];
     }
 
     /// <summary>Returns the warnings that a person should read before promoting a standby. These do not prevent the
