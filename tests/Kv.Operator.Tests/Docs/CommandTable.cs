@@ -33,6 +33,9 @@ internal static class CommandTable
         ("docs/start/production.md", Verification.Test(
             "Kv.Operator.Tests/Delivery/ReleaseFolderTests.cs",
             "The_folder_installs_a_production_cluster")),
+        ("docs/start/control-plane.md", Verification.Test(
+            "Kv.Operator.Tests/RealNodes/HostedPlaneTests.cs",
+            "Two_control_planes_share_a_store_and_each_goes_back_alone")),
         ("artifacts/release/install.sh", Verification.Not("it is ./install.sh, from another folder")),
         ("release/build.sh", OnLaptop),
         ("tar -xzf kubectl-kv-*.tar.gz", OnLaptop),

@@ -14,13 +14,14 @@ namespace Kv.Operator.Tests.RealNodes;
 [OutsideGate("NamespaceUndoCommandTests brings back the keys of a namespace.")]
 public sealed class NamespaceUndoTests : IDisposable
 {
-    private const string Store = "http://127.0.0.1:6479";
-
-    private const string Read = """
+    /// <summary>Prints what must come back of the objects that fill-shop.sh creates.</summary>
+    internal const string Read = """
         kinds=configmaps,secrets,deployments,replicasets,statefulsets,controllerrevisions,pvc,services,tills
         { kubectl get -n shop $kinds -o json; kubectl get -n shop namespace/shop job/done -o json; } |
             jq -c '.items[] | [(.metadata | .name, .uid, .ownerReferences), .data, .spec]'
         """;
+
+    private const string Store = "http://127.0.0.1:6479";
 
     private readonly TempDirectory _folder = new();
     private readonly HttpClient _http = new();
@@ -38,7 +39,12 @@ public sealed class NamespaceUndoTests : IDisposable
         try
         {
             await UntilArchivedAsync(status, DateTime.UtcNow);
-            await RunAsync(". tests/Kv.Operator.Tests/RealNodes/fill-shop.sh");
+            await RunAsync(
+                ". tests/Kv.Operator.Tests/RealNodes/fill-shop.sh",
+                "k wait --for=condition=Complete job/done --timeout=3m; k rollout status statefulset/db --timeout=3m",
+                "kubectl patch pv $(k get pvc -o 'jsonpath={..volumeName}') --patch " +
+                """'{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'""",
+                "k exec db-0 -- etcdctl put stock 7");
             string before = await RunAsync(Read);
             await RunAsync(
                 "kubectl delete namespace shop --wait=false",

@@ -1,4 +1,4 @@
-# Fills the namespace "shop" for NamespaceUndoTests. The claims' volumes are retained.
+# Fills the namespace "shop" for the tests of an undo.
 image=localhost/kvoperator/kv-node:3.7.1
 k() { kubectl --namespace shop "$@"; }
 adopt() { # OBJECT OWNER
@@ -60,13 +60,6 @@ mkdir -p "$HOME/chart/templates"
 printf 'apiVersion: v2\nname: menu\nversion: 1.0.0\n' > "$HOME/chart/Chart.yaml"
 k create configmap menu --dry-run=client -o yaml > "$HOME/chart/templates/menu.yaml"
 helm install --namespace shop menu "$HOME/chart"
-
-k wait --for=condition=Complete job/done --timeout=3m
-k rollout status statefulset/db --timeout=3m
-for volume in $(k get pvc -o 'jsonpath={..volumeName}'); do
-    kubectl patch pv "$volume" --patch '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'
-done
-k exec db-0 -- etcdctl put stock 7
 
 # This object must stay deleted.
 kubectl create --namespace default configmap shop
