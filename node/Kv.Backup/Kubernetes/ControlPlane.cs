@@ -23,23 +23,26 @@ public sealed record ControlPlane(string Prefix)
         List<ControlPlane> planes = prefix is null
             ? await SearchAsync(store, ByteString.Empty)
             : [new ControlPlane(prefix.Trim('/') is { Length: > 0 } name ? $"/{name}/" : "/")];
-        List<ControlPlane> found = await WithNamespaceAsync(planes, store, "default");
+        List<ControlPlane> found = await WithLandmarksAsync(planes, store);
         return found.Count > 0 ? found : throw new CommandFailedException(prefix is null
             ? "the cluster holds the keys of no Kubernetes API server"
             : $"no Kubernetes API server has the prefix {prefix}; leave --prefix out to search for it");
     }
 
     /// <summary>Finds the control planes that had or have keys with a prefix. The longest prefix comes first.</summary>
-    public static async Task<IReadOnlyList<ControlPlane>> OverlappingAsync(
+    internal static async Task<IReadOnlyList<ControlPlane>> OverlappingAsync(
         KeyReader old, KeyReader live, ByteString prefix)
     {
         string text = prefix.ToStringUtf8();
         IEnumerable<ControlPlane> around =
             text.Index().Where(each => each.Item == '/').Select(each => new ControlPlane(text[..(each.Index + 1)]));
-        List<ControlPlane> found = [.. await SearchAsync(old, prefix), .. await SearchAsync(live, prefix)];
 
         // The user may have no right to read the running cluster outside the prefix.
-        found.AddRange(await WithNamespaceAsync(around, old, "kube-system"));
+        List<ControlPlane> found =
+        [
+            .. await WithLandmarksAsync(around.Concat(await SearchAsync(old, prefix)), old),
+            .. await WithLandmarksAsync(await SearchAsync(live, prefix), live),
+        ];
         return [.. found.Distinct().OrderByDescending(each => each.Prefix.Length)];
     }
 
@@ -65,10 +68,6 @@ public sealed record ControlPlane(string Prefix)
                 value => ObjectFields.Of(value)?.IsBeingDeleted == true,
                 deletions => Review(deletions, space)),
         };
-
-    /// <summary>Returns the first of some control planes of which a key is an object; null if there is none.</summary>
-    public static ControlPlane? Of(ByteString key, IReadOnlyList<ControlPlane> planes) =>
-        planes.FirstOrDefault(each => each.Parse(key) is not null);
 
     internal ByteString KeyOf(string resource, string rest) => ByteString.CopyFromUtf8($"{Prefix}{resource}/{rest}");
 
@@ -118,14 +117,21 @@ public sealed record ControlPlane(string Prefix)
         $"several control planes had a namespace {space}; name yours with --prefix: "
         + string.Join(", ", prefixes.Take(20)));
 
+    private static async Task<List<ControlPlane>> WithLandmarksAsync(
+        IEnumerable<ControlPlane> planes, KeyReader store) =>
+        await WithNamespaceAsync(await WithNamespaceAsync(planes, store, "kube-system"), store, "default");
+
     private static async Task<List<ControlPlane>> WithNamespaceAsync(
         IEnumerable<ControlPlane> planes, KeyReader store, string space)
     {
         List<ControlPlane> found = [];
         foreach (ControlPlane plane in planes)
         {
-            if (await store.GetAsync(plane.KeyOf(Resources.Namespaces, space)) is not null)
+            if (await store.GetAsync(plane.KeyOf(Resources.Namespaces, space)) is { } stored
+                && ObjectFields.IsObject(stored.Value))
+            {
                 found.Add(plane);
+            }
         }
 
         return found;

@@ -27,6 +27,9 @@ public sealed class LostObject
     /// <summary>What the user must know about this object; null if there is nothing.</summary>
     public string? Note { get; private set; }
 
+    /// <summary>Whether the undo has written or deleted the object's key.</summary>
+    public bool IsWritten { get; private set; }
+
     internal string Resource { get; }
 
     internal string? Namespace { get; }
@@ -45,7 +48,13 @@ public sealed class LostObject
     /// <summary>The objects to which <see cref="References"/> refer, as far as they existed.</summary>
     internal List<LostObject> Owners { get; } = [];
 
-    /// <summary>The object's namespace and CRD.</summary>
+    /// <summary>The objects of the plan that the present object with this key owns.</summary>
+    internal List<LostObject> Dependents { get; } = [];
+
+    /// <summary>The claim without which Kubernetes would delete this volume.</summary>
+    internal ObjectName? Claim { get; set; }
+
+    /// <summary>The object's namespace and CRD, and its <see cref="Claim"/>.</summary>
     internal List<LostObject> Containers { get; } = [];
 
     /// <summary>The revision that created the object's key in the running cluster; 0 if the key is missing.</summary>
@@ -70,7 +79,9 @@ public sealed class LostObject
     internal bool CanOwn => IsPut || (Incarnation > 0 && !IsReplaced);
 
     internal void WasWritten(long revision) =>
-        (Incarnation, IsReplaced) = (Incarnation > 0 ? Incarnation : revision, false);
+        (Incarnation, IsReplaced, IsWritten) = (Incarnation > 0 ? Incarnation : revision, false, true);
+
+    internal void WasDeleted() => (Compared, Incarnation, IsReplaced, IsWritten) = (default, 0, false, true);
 
     internal void Decide(UndoAction fate, string? note = null) => (Fate, Note) = (fate, note);
 }

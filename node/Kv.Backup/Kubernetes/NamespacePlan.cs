@@ -13,7 +13,8 @@ public static class NamespacePlan
     public static async Task<IReadOnlyList<LostObject>> ReadAsync(
         ControlPlane plane, string space, KeyReader old, KeyReader live, bool isMomentNamed)
     {
-        var graph = new ObjectGraph(plane, new ObjectRules(plane, old, live), old, live);
+        var rules = new ObjectRules(plane, new StorageOwners(plane, space, old, live), old, live);
+        var graph = new ObjectGraph(plane, rules, old, live);
         LostObject container = (await graph.ReadAsync(new ObjectName(Resources.Namespaces, Namespace: null, space)))!;
         if (FindObstacle(container, isMomentNamed) is { } obstacle)
             throw new CommandFailedException($"the namespace {space} {obstacle}");

@@ -45,12 +45,15 @@ internal readonly struct ObjectFields
     /// <summary>The value of a field that is a string.</summary>
     public string Value => _json?.ToString() ?? Encoding.UTF8.GetString(_protobuf.Span);
 
+    /// <summary>The encoded part; empty if the object is stored as JSON.</summary>
+    public ReadOnlyMemory<byte> Protobuf => _protobuf;
+
     /// <summary>Returns null if the value is encrypted, or in another format.</summary>
     public static ObjectFields? Of(ByteString value)
     {
         // The prefix is followed by an envelope, whose second field is the object.
         if (value.Span.StartsWith("k8s\0"u8))
-            return new ObjectFields(value.Memory[4..], json: null).Part(2, "raw");
+            return EnvelopeOf(value).Part(2, "raw");
         try
         {
             return value.Span.StartsWith("{"u8)
@@ -62,6 +65,12 @@ internal readonly struct ObjectFields
             return null;
         }
     }
+
+    public static ObjectFields EnvelopeOf(ByteString value) => new(value.Memory[4..], json: null);
+
+    /// <summary>Whether an API server has written a value, perhaps encrypted.</summary>
+    public static bool IsObject(ByteString value) =>
+        value.Span.StartsWith("k8s\0"u8) || value.Span.StartsWith("k8s:enc:"u8) || Of(value) is { Uid: not "" };
 
     /// <summary>Hashes what users have asked of an object. That leaves out the status, which controllers write.
     /// </summary>

@@ -34,17 +34,21 @@ internal sealed class ObjectGraph(ControlPlane plane, ObjectRules rules, KeyRead
                 lost.Containers.Add(container);
             if (await FindAsync(Resources.DefinitionOf(lost.Resource)) is { } definition)
                 lost.Containers.Add(definition);
+            if (lost.Claim is { } claim)
+                lost.Containers.Add((await FindAsync(claim))!);
         }
 
         await FindOwnersAsync(puts);
-        foreach (LostObject lost in WriteOrder.OwnersFirst(puts))
-            WithholdIfOrphaned(lost);
+        WithholdOrphans(puts);
     }
+
+    public static void WithholdOrphans(IEnumerable<LostObject> objects) =>
+        WriteOrder.OwnersFirst([.. objects.Where(each => each.IsPut)]).ForEach(WithholdIfOrphaned);
 
     // The garbage collector would delete such an object at once, and with a claim perhaps its volume.
     private static void WithholdIfOrphaned(LostObject lost)
     {
-        if (lost.Containers.Find(each => !each.WillExist) is { } container)
+        if (lost.Containers.Find(each => each.IsClaim ? !each.CanOwn : !each.WillExist) is { } container)
         {
             lost.Decide(UndoAction.Withheld, $"it needs {container.Kind}/{container.Name}");
             return;

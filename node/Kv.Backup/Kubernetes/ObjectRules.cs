@@ -4,28 +4,35 @@ namespace Kv.Backup;
 
 /// <summary>Decides by an object's kind and content whether it comes back. <see cref="ObjectGraph"/> then looks at
 /// its owners.</summary>
-internal sealed class ObjectRules(ControlPlane plane, KeyReader old, KeyReader live)
+internal sealed class ObjectRules(ControlPlane plane, StorageOwners storage, KeyReader old, KeyReader live)
 {
     private Dictionary<string, ObjectName?>? _addressHolders;
+
+    /// <summary>Whether the user wants a resource back that normally follows the present, such as the nodes.</summary>
+    public Func<string, bool> IsAskedFor { get; init; } = _ => false;
 
     /// <param name="fields">Null if the value is encrypted.</param>
     /// <param name="now">What the key holds in the running cluster.</param>
     public async Task<(UndoAction Fate, string? Note)> DecideAsync(
         LostObject lost, KeyValue stored, ObjectFields? fields, KeyValue? now)
     {
+        (UndoAction, string?)? present = now is null ? null : Compare(lost, stored, now);
         if (await IsLeftAsync(lost, fields))
             return (UndoAction.Left, null);
-        if (now is not null && fields?.IsBeingDeleted != true)
-            return Compare(lost, stored, now);
+        if (present is { } found && fields?.IsBeingDeleted != true)
+            return found;
         lost.Expires = lost.Resource == "jobs" && fields?.Spec.Has(8, "ttlSecondsAfterFinished") == true;
+        if (fields?.IsBeingDeleted != true && await storage.FindEndangeredAsync(lost, fields) is { } data)
+            return (UndoAction.Withheld, $"its old state may make a controller delete {data.Title}; use kubectl");
         return (lost.Resource, fields) switch
         {
-            (Resources.Claims, { IsBeingDeleted: true } claim) => (UndoAction.Withheld,
-                $"it was already being deleted; to get its volume {claim.Spec.Text(3, "volumeName")}, name an earlier "
-                + "moment"),
+            (Resources.Claims, { IsBeingDeleted: true } ending) => (UndoAction.Withheld,
+                $"it was already being deleted; to get its volume {ending.Spec.Text(3, "volumeName")}, name an "
+                + "earlier moment"),
             (_, { IsBeingDeleted: true }) => (UndoAction.Left, null),
             ("pods", _) => (UndoAction.Withheld, "it has no owner, and its containers are gone; create it again"),
             ("jobs", null) => (UndoAction.Withheld, "it is encrypted, so it may be unfinished, and would run again"),
+            (Resources.CronJobs, null) => (UndoAction.Withheld, "it is encrypted, and would repeat its latest run"),
             ("jobs", { } job) when !HasFinished(job) =>
                 (UndoAction.Withheld, "it had not finished, and would repeat its work"),
             (Resources.Services, null) => (UndoAction.Create, "it is encrypted, so check that its address is free"),
@@ -34,7 +41,7 @@ internal sealed class ObjectRules(ControlPlane plane, KeyReader old, KeyReader l
             (Resources.Claims, null) => (UndoAction.Create, "it is encrypted, so check that its volume still exists"),
             (Resources.Claims, { } claim) => (UndoAction.Create, await FindVolumeFaultAsync(lost, claim)),
             (Resources.Volumes or Resources.SnapshotContents, _) when !IsRetained(fields ?? default) =>
-                (UndoAction.Withheld, "its data may have been deleted with it, or would be now; create it again"),
+                await DecideDeletableAsync(lost, fields),
             _ => (UndoAction.Create, null),
         };
     }
@@ -48,7 +55,7 @@ internal sealed class ObjectRules(ControlPlane plane, KeyReader old, KeyReader l
         ("endpointslices", [{ Kind: "Endpoints" }]) => true,
         ("endpointslices", _) => value is null || (lost.Namespace, lost.Name) == ("default", "kubernetes"),
         (Resources.Endpoints, _) => await HasSelectorAsync(lost.Namespace, lost.Name),
-        _ => Resources.IsObserved(lost.Resource),
+        _ => Resources.IsObserved(lost.Resource) && !IsAskedFor(lost.Resource),
     };
 
     /// <summary>Decides about an object whose key exists in the running cluster.</summary>
@@ -86,8 +93,27 @@ internal sealed class ObjectRules(ControlPlane plane, KeyReader old, KeyReader l
 
     private async Task<bool> HasSelectorAsync(string? space, string service) =>
         (space, service) == ("default", "kubernetes") // the API servers write these endpoints themselves
-        || (await old.GetAsync(plane.KeyOf(Resources.Services, $"{space}/{service}")) is { } stored
+        || (plane.KeyOf(Resources.Services, $"{space}/{service}") is var key
+            && (await old.GetAsync(key) ?? await live.GetAsync(key)) is { } stored
             && ObjectFields.Of(stored.Value)?.Spec.Has(2, "selector") != false);
+
+    // Kubernetes deletes such a volume's data if it sees the volume without its claim.
+    private async Task<(UndoAction Fate, string? Note)> DecideDeletableAsync(LostObject lost, ObjectFields? fields)
+    {
+        const string Gone = "its data may have been deleted with it";
+        if (lost.Resource != Resources.Volumes || fields is not { } volume)
+            return (UndoAction.Withheld, $"{Gone}, or would be now; create it again");
+        if (!IsAskedFor(lost.Resource))
+            return (UndoAction.Withheld, $"{Gone}; if not, undo with this key as the prefix");
+        ObjectFields reference = volume.Spec.Part(4, "claimRef");
+        if (reference.Text(4, "uid") is not { Length: > 0 } uid)
+            return (UndoAction.Create, null);
+        lost.Claim = new ObjectName(Resources.Claims, reference.Text(2, "namespace"), reference.Text(3, "name"));
+        KeyValue? claim = await old.GetAsync(plane.KeyOf(lost.Claim.Value));
+        return claim is not null && ObjectFields.Of(claim.Value)?.Uid == uid
+            ? (UndoAction.Create, null)
+            : (UndoAction.Withheld, "its claim was already gone, so Kubernetes would delete its data");
+    }
 
     private async Task<string?> FindTakenAddressAsync(LostObject lost, ObjectFields service)
     {

@@ -27,15 +27,28 @@ public sealed class ObjectWriter(
         return new ObjectWriter(
             old,
             KeyReader.Of(cluster, revision: 0, token),
-            request => cluster.CallAsync(call => kv.TxnAsync(request, call), UndoWriter.CallLimit, token),
+            TransactAsync,
             () => Task.Delay(SettleTime, TimeProvider.System, token));
+
+        async Task<TxnResponse> TransactAsync(TxnRequest request)
+        {
+            try
+            {
+                return await cluster.CallAsync(call => kv.TxnAsync(request, call), UndoWriter.CallLimit, token);
+            }
+            catch (RpcException fault) when (!UndoWriter.IsBeyondLimits(fault) && !token.IsCancellationRequested)
+            {
+                throw UndoWriter.Explain(cluster, $"'{request.Compare[0].Key.ToStringUtf8()}'", fault);
+            }
+        }
     }
 
     public async Task WriteAsync(IReadOnlyList<LostObject> plan)
     {
-        // Deletions make room, so they come first. But an owner would replace its objects until it has its old state.
-        ILookup<bool, LostObject> deletions =
-            plan.Where(each => each.Fate == UndoAction.Delete).ToLookup(each => each.References.Count > 0);
+        // Deletions make room, so they come first. But an owner would replace its objects until it has its old state,
+        // and the garbage collector would delete an older object until that has its old owners.
+        ILookup<bool, LostObject> deletions = plan.Where(each => each.Fate == UndoAction.Delete)
+            .ToLookup(each => each.References.Count > 0 || BelowOf(each).Any(below => below.IsPut));
         await ForEachAsync(deletions[false], DeleteAsync);
         foreach (LostObject[] batch in WriteOrder.BatchesOf(plan))
         {
@@ -73,8 +86,27 @@ public sealed class ObjectWriter(
     private static bool IsMissed(LostObject lost) =>
         lost is { Fate: UndoAction.Conflict, CanOwn: false } or { IsReplaced: true, Incarnation: 0 };
 
+    /// <summary>Returns what the garbage collector would delete after the present object.</summary>
+    private static HashSet<LostObject> BelowOf(LostObject lost)
+    {
+        HashSet<LostObject> found = [];
+        for (var open = new Stack<LostObject>([lost]); open.TryPop(out LostObject? owner);)
+        {
+            foreach (LostObject dependent in owner.Dependents.Where(found.Add))
+                open.Push(dependent);
+        }
+
+        return found;
+    }
+
     private async Task DeleteAsync(LostObject lost)
     {
+        if (BelowOf(lost).FirstOrDefault(each => each.Fate == UndoAction.Conflict) is { } kept)
+        {
+            lost.Decide(UndoAction.Conflict, $"it owns {kept.Kind}/{kept.Name}, which has changed since the plan");
+            return;
+        }
+
         var deletion = new RequestOp { RequestDeleteRange = new DeleteRangeRequest { Key = lost.Key } };
         while (!(await transact(new() { Compare = { IsAt(lost.Key, lost.Compared.Revision) }, Success = { deletion } }))
             .Succeeded)
@@ -89,7 +121,7 @@ public sealed class ObjectWriter(
             }
         }
 
-        (lost.Compared, lost.Incarnation, lost.IsReplaced) = (default, 0, false);
+        lost.WasDeleted();
     }
 
     /// <summary>Accepts a newer version of the compared object, if only its status has changed.</summary>
@@ -150,9 +182,11 @@ public sealed class ObjectWriter(
         var request = new TxnRequest();
         foreach (LostObject lost in batch)
         {
-            KeyValue stored = (await old.GetAsync(lost.Key))!;
+            ByteString value = (await old.GetAsync(lost.Key))!.Value;
+            if (lost.Resource == Resources.CronJobs)
+                value = CronJobs.Resume(value, (await live.GetAsync(lost.Key))?.Value, TimeProvider.System.GetUtcNow());
             request.Compare.Add(IsAt(lost.Key, lost.Compared.Revision));
-            request.Success.Add(new RequestOp { RequestPut = new PutRequest { Key = lost.Key, Value = stored.Value } });
+            request.Success.Add(new RequestOp { RequestPut = new PutRequest { Key = lost.Key, Value = value } });
         }
 
         request.Compare.Add(batch.SelectMany(WriteOrder.NeedsOf).Except(batch)

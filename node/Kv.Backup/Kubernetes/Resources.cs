@@ -12,6 +12,8 @@ internal static class Resources
     public const string Snapshots = "snapshot.storage.k8s.io/volumesnapshots";
     public const string SnapshotContents = "snapshot.storage.k8s.io/volumesnapshotcontents";
     public const string StatefulSets = "statefulsets";
+    public const string CronJobs = "cronjobs";
+    public const string Nodes = "minions";
 
     private static readonly HashSet<string> Passive =
     [
@@ -21,15 +23,15 @@ internal static class Resources
 
     private static readonly HashSet<string> Observed =
     [
-        "events", "leases", "masterleases", "peerserverleases", "minions", "csinodes", "csistoragecapacities",
+        "events", "leases", "masterleases", "peerserverleases", Nodes, "csinodes", "csistoragecapacities",
         "volumeattachments", "resourceslices", "ranges", "ipaddresses",
     ];
 
     private static readonly HashSet<string> WithStatus =
     [
         Namespaces, Claims, Volumes, Services, StatefulSets, "deployments", "replicasets", "daemonsets", "controllers",
-        "jobs", "cronjobs", "pods", "ingress", "horizontalpodautoscalers", "poddisruptionbudgets", "resourcequotas",
-        "flowschemas", "prioritylevelconfigurations", "apiregistration.k8s.io/apiservices",
+        "jobs", CronJobs, "pods", "ingress", "horizontalpodautoscalers", "poddisruptionbudgets", "resourcequotas",
+        "flowschemas", "prioritylevelconfigurations", "apiregistration.k8s.io/apiservices", Nodes,
     ];
 
     /// <summary>The resources whose objects stand for stored data, which their deletion can delete too.</summary>
@@ -58,6 +60,7 @@ internal static class Resources
         Services => "services",
         Endpoints => "endpoints",
         Definitions => "customresourcedefinitions",
+        Nodes => "nodes",
         "controllers" => "replicationcontrollers",
         _ => string.Join('.', resource.Split('/').Reverse()),
     };

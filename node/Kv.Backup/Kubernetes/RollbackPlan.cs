@@ -1,57 +1,112 @@
+using Google.Protobuf;
 using Mvccpb;
 
 namespace Kv.Backup;
 
 /// <summary>Decides what the undo for a prefix does with each object of a control plane that differs. Controllers act
 /// on every write, so a plain copy of the old values could delete volumes and repeat finished work.</summary>
-public sealed class RollbackPlan
+internal sealed class RollbackPlan
 {
     private readonly ControlPlane _plane;
     private readonly UndoOptions _options;
-    private readonly KeyReader _old;
     private readonly ObjectRules _rules;
     private readonly ObjectGraph _graph;
     private readonly StorageOwners _storage;
+    private readonly List<LostObject> _earlier = [];
+    private readonly List<LostObject> _newer = [];
 
-    /// <param name="options">They must select only keys of the control plane's objects.</param>
-    /// <param name="live">Reads the present state of the cluster.</param>
-    public RollbackPlan(ControlPlane plane, UndoOptions options, KeyReader old, KeyReader live)
+    /// <summary>The objects of the plan that exist in the running cluster, each as it is there.</summary>
+    private readonly List<(LostObject Lost, string Uid, OwnerReference[] Owners)> _present = [];
+
+    private RollbackPlan(ControlPlane plane, UndoOptions options, KeyReader old, KeyReader live, bool wasWiped)
     {
-        (_plane, _options, _old, _rules) = (plane, options, old, new ObjectRules(plane, old, live));
-        (_graph, _storage) = (new ObjectGraph(plane, _rules, old, live), new StorageOwners(plane, old, live));
+        (_plane, _options, _storage) = (plane, options, new StorageOwners(plane, space: null, old, live));
+        _rules = new ObjectRules(plane, _storage, old, live)
+        {
+            IsAskedFor = resource => options.Prefix.Span.StartsWith(plane.KeyOf(resource, "").Span[..^1])
+                || (wasWiped && resource is Resources.Nodes or Resources.Volumes or "csinodes" or "volumeattachments"),
+        };
+        _graph = new ObjectGraph(plane, _rules, old, live);
     }
 
-    /// <param name="compared">Reads the cluster at the revision of the listing.</param>
-    public async Task<IReadOnlyList<LostObject>> ReadAsync(KeyReader compared)
+    /// <param name="live">Reads the present state of the cluster.</param>
+    public static async Task<RollbackPlan> BeginAsync(
+        ControlPlane plane, UndoOptions options, KeyReader old, KeyReader live)
     {
-        List<LostObject> earlier = [];
-        List<LostObject> newer = [];
-        await foreach ((KeyValue? then, KeyValue? now) in _options.CompareAsync(_old, compared))
-        {
-            ObjectName name = _plane.Parse((then ?? now)!.Key)!.Value;
-            if (now is null)
-            {
-                earlier.Add(await _graph.DecideAsync(then!, name, now: null));
-                continue;
-            }
+        // Kubernetes never deletes this namespace. If it was deleted, a client of the store has deleted the keys.
+        ByteString landmark = plane.KeyOf(Resources.Namespaces, "kube-system");
+        bool wasWiped = landmark.Span.StartsWith(options.Prefix.Span) && await old.GetAsync(landmark) is { } then
+            && (await live.GetAsync(landmark) is not { } now
+                || ObjectFields.Of(now.Value)?.Uid != ObjectFields.Of(then.Value)?.Uid);
+        return new RollbackPlan(plane, options, old, live, wasWiped);
+    }
 
-            var fields = ObjectFields.Of((then ?? now).Value);
-            var lost = new LostObject(then ?? now, name, fields)
-            {
-                Compared = (now.ModRevision, ObjectFields.IntentOf(name.Resource, now.Value)),
-            };
-            (UndoAction fate, string? note) =
-                then is null ? await DecideNewAsync(lost, fields) : await DecideChangedAsync(lost, then, fields, now);
-            lost.Decide(fate, note);
-            (then is null ? newer : earlier).Add(lost);
+    /// <summary>Whether a key belongs to this plan. A plan writes no leases, so it leaves most such keys to others.
+    /// </summary>
+    public bool Covers(KeyValue stored) => _plane.Parse(stored.Key) is { Resource: var resource }
+        && ObjectFields.IsObject(stored.Value)
+        && (stored.Lease == 0 || (Resources.IsObserved(resource) && !_rules.IsAskedFor(resource)));
+
+    public async Task AddAsync(KeyValue? then, KeyValue? now)
+    {
+        ObjectName name = _plane.Parse((then ?? now)!.Key)!.Value;
+        if (now is null)
+        {
+            _earlier.Add(await _graph.DecideAsync(then!, name, now: null));
+            return;
         }
 
-        await _graph.LinkAsync(earlier);
+        var fields = ObjectFields.Of((then ?? now).Value);
+        var lost = new LostObject(then ?? now, name, fields)
+        {
+            Compared = (now.ModRevision, ObjectFields.IntentOf(name.Resource, now.Value)),
+        };
+        (UndoAction fate, string? note) =
+            then is null ? await DecideNewAsync(lost, fields) : await DecideChangedAsync(lost, then, fields, now);
+        lost.Decide(fate, note);
+        (then is null ? _newer : _earlier).Add(lost);
+        if (ObjectFields.Of(now.Value) is { } present && !Resources.IsObserved(name.Resource))
+            _present.Add((lost, present.Uid, present.Owners));
+    }
+
+    public async Task<IReadOnlyList<LostObject>> CompleteAsync()
+    {
+        await _graph.LinkAsync(_earlier);
+        ILookup<string, LostObject> byUid = _present.ToLookup(each => each.Uid, each => each.Lost);
+        foreach ((LostObject lost, _, OwnerReference[] owners) in _present)
+        {
+            foreach (LostObject owner in owners.SelectMany(each => byUid[each.Uid]))
+                owner.Dependents.Add(lost);
+        }
+
+        // An owner that stays cannot give way to its old self, whose objects then cannot come back.
+        while (_present.Count(each => WithholdIfNeeded(each.Lost)) > 0)
+            ObjectGraph.WithholdOrphans(_earlier);
         HashSet<string?> volumes =
-            [.. earlier.Where(each => each is { Resource: Resources.Volumes, IsPut: true }).Select(each => each.Name)];
-        foreach (LostObject claim in earlier.Where(each => each.IsPut && volumes.Contains(each.MissingVolume)))
+            [.. _earlier.Where(each => each is { Resource: Resources.Volumes, IsPut: true }).Select(each => each.Name)];
+        foreach (LostObject claim in _earlier.Where(each => each.IsPut && volumes.Contains(each.MissingVolume)))
             claim.Decide(claim.Fate, note: null);
-        return [.. earlier, .. newer];
+        foreach (LostObject node in _earlier.Where(each => each is { Resource: Resources.Nodes, WillExist: false }))
+            node.Decide(UndoAction.Withheld, "its machine may be gone; if not, undo with this key as the prefix");
+        return [.. _earlier, .. _newer];
+    }
+
+    /// <summary>Keeps a present object if the garbage collector would delete another after it that must stay.</summary>
+    private static bool WithholdIfNeeded(LostObject lost)
+    {
+        bool isReplaced = lost is { Fate: UndoAction.Update, IsReplaced: true };
+        if ((!isReplaced && lost.Fate != UndoAction.Delete) || lost.Dependents.Find(MustStay) is not { } kept)
+            return false;
+        lost.Decide(UndoAction.Withheld, $"the present object owns {kept.Kind}/{kept.Name}, which must stay");
+        return true;
+
+        // A deletion can wait until an object has its old owners again, but a replacement cannot.
+        bool MustStay(LostObject dependent) => dependent switch
+        {
+            { Fate: UndoAction.Withheld or UndoAction.KeepNew or UndoAction.Present } => true,
+            { Fate: UndoAction.Update, IsReplaced: false } => isReplaced,
+            _ => false,
+        };
     }
 
     // Their controllers follow the owner back, and do so without an interruption of the service.
@@ -96,9 +151,7 @@ public sealed class RollbackPlan
             return back;
         if (!isSame && await FindReasonToKeepAsync(lost, ObjectFields.Of(now.Value)) is { } reason)
             return (UndoAction.Withheld, $"a new object has its name, and {reason}");
-        return await _storage.FindAsync(lost) is { IsNew: true } claim
-            ? (UndoAction.Withheld, $"its old state may make a controller delete {claim.Title}; change it with kubectl")
-            : (UndoAction.Update, back.Note);
+        return (UndoAction.Update, back.Note);
     }
 
     /// <summary>Returns why the key of the present object must not be deleted; null if it may.</summary>
@@ -110,6 +163,8 @@ public sealed class RollbackPlan
             return "it may hold other objects";
         if (await _storage.FindAsync(lost) is { } claim)
             return $"its deletion could delete {claim.Title}";
+        if (present is null && !Resources.IsPassive(lost.Resource))
+            return "it is encrypted, and may have an owner or a finalizer";
         return present?.Metadata.Has(14, "finalizers") == true ? "it has a finalizer, which must run" : null;
     }
 }

@@ -74,19 +74,21 @@ internal sealed class UndoCommand(JobCommand job, ArchiveSource source, TextWrit
         KeyReader old, MemberSession session, UndoOptions options, UndoReport report, CancellationToken token)
     {
         (var live, var compared) = (KeyReader.Of(session, 0, token), KeyReader.Of(session, options.Revision, token));
-        IReadOnlyList<ControlPlane> planes = await ControlPlane.OverlappingAsync(old, live, options.Prefix);
-
-        // All reads at the compared revision come first, because a compaction may end them.
-        List<LostObject> objects = [];
-        foreach (ControlPlane plane in planes)
-            objects.AddRange(await new RollbackPlan(plane, Within(plane), old, live).ReadAsync(compared));
-        await new PrefixUndo(old, session, Within(plane: null)).RunAsync(report.Add, token);
-        if (options.Writes)
-            await ObjectWriter.Of(old, session, token).WriteAsync(objects);
-        report.Add(objects);
-
-        UndoOptions Within(ControlPlane? plane) =>
-            options with { IsWanted = key => ControlPlane.Of(key, planes) == plane && options.IsWanted(key) };
+        ControlPlaneUndo planes = await ControlPlaneUndo.FindAsync(options, old, live);
+        await new PrefixUndo(old, session, options)
+            .RunAsync(planes.TakeFromAsync(options.CompareAsync(old, compared)), report.Add, token);
+        IReadOnlyList<LostObject> objects = await planes.PlanAsync();
+        bool isComplete = false;
+        try
+        {
+            if (options.Writes)
+                await ObjectWriter.Of(old, session, token).WriteAsync(objects);
+            isComplete = true;
+        }
+        finally
+        {
+            report.Add(objects.Where(each => isComplete || each.IsWritten));
+        }
     }
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken token)

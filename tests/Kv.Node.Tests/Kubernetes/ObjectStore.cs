@@ -40,15 +40,26 @@ internal sealed class ObjectStore
 
     public ObjectStore PutEncrypted(string name) => PutRaw(name, $"k8s:enc:aescbc:v1:key:{_revision}");
 
+    public ObjectStore PutRaw(string name, string value)
+    {
+        _revision++;
+        Store(ByteString.CopyFromUtf8(Plane.Prefix + name), ByteString.CopyFromUtf8(value));
+        return this;
+    }
+
     public void Delete(string name) => _keys.Remove(Plane.Prefix + name);
 
     public Task<IReadOnlyList<LostObject>> PlanAsync(ObjectStore live, bool isMomentNamed = false) =>
         NamespacePlan.ReadAsync(Plane, "shop", Reader, live.Reader, isMomentNamed);
 
-    public Task<IReadOnlyList<LostObject>> PlanRollbackAsync(ObjectStore live, bool deletesNew = true)
+    /// <param name="within">The rest of the undo's prefix.</param>
+    public async Task<IReadOnlyList<LostObject>> PlanRollbackAsync(
+        ObjectStore live, bool deletesNew = true, string within = "")
     {
-        var options = new UndoOptions(ByteString.CopyFromUtf8(Plane.Prefix), Revision: 0) { DeletesNew = deletesNew };
-        return new RollbackPlan(Plane, options, Reader, live.Reader).ReadAsync(live.Reader);
+        var options = new UndoOptions(ByteString.CopyFromUtf8(Plane.Prefix + within), 0) { DeletesNew = deletesNew };
+        ControlPlaneUndo undo = await ControlPlaneUndo.FindAsync(options, Reader, live.Reader);
+        await undo.TakeFromAsync(options.CompareAsync(Reader, live.Reader)).CountAsync();
+        return await undo.PlanAsync();
     }
 
     /// <summary>Returns a store with the same keys, which stands for this one at a later time.</summary>
@@ -72,13 +83,6 @@ internal sealed class ObjectStore
         string[] parts = owner.Split('/');
         string kind = parts[parts[0].Contains('.') ? 1 : 0].TrimEnd('s');
         return new JsonObject { ["kind"] = kind, ["name"] = parts[^1], ["uid"] = owner };
-    }
-
-    private ObjectStore PutRaw(string name, string value)
-    {
-        _revision++;
-        Store(ByteString.CopyFromUtf8(Plane.Prefix + name), ByteString.CopyFromUtf8(value));
-        return this;
     }
 
     private void Store(ByteString key, ByteString value)

@@ -11,15 +11,20 @@ public sealed class RollbackPlanTests
     private const string Deleting = """{"metadata":{"deletionTimestamp":"2027-01-01T00:00:00Z"}}""";
     private const string NewUid = """{"metadata":{"uid":"new"}}""";
     private const string Finalized = """{"metadata":{"uid":"new","finalizers":["a"]}}""";
-    private const string Shrinking = """{"spec":{"persistentVolumeClaimRetentionPolicy":{"whenScaled":"Delete"}}}""";
     private const string WithAddress = """{"spec":{"clusterIP":"1"}}""";
     private const string Retained = """{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}""";
     private const string Web = "deployments/shop/web";
     private const string Set = "statefulsets/shop/my-db";
+    private const string Secret = "secrets/shop/a";
+    private const string Tenant = "example.com/tenants/t";
     private const string Database = "example.com/databases/shop/main";
     private const string Claim = "persistentvolumeclaims/shop/data-my-db-1";
 
-    private readonly ObjectStore _old = new ObjectStore().Put("namespaces/shop");
+    private const string Shrinking =
+        """{"spec":{"replicas":1,"persistentVolumeClaimRetentionPolicy":{"whenScaled":"Delete"}}}""";
+
+    private readonly ObjectStore _old =
+        new ObjectStore().Put("namespaces/shop").Put("namespaces/default").Put("namespaces/kube-system");
 
     [Theory]
     [InlineData(Web, One, Two, Update)]
@@ -35,6 +40,7 @@ public sealed class RollbackPlanTests
     [InlineData("leases/shop/a", One, Two, Left)]
     [InlineData("masterleases/10.0.0.1", null, One, Left)]
     [InlineData("minions/a", null, One, Left)]
+    [InlineData("minions/a", One, null, Withheld)]
     [InlineData("services/endpoints/default/kubernetes", One, Two, Left)]
     [InlineData("jobs/shop/a", One, Two, Left)]
     [InlineData("pods/shop/a", One, Two, Left)]
@@ -107,9 +113,113 @@ public sealed class RollbackPlanTests
     [InlineData(One, Two, Update)]
     public async Task A_StatefulSet_shrinks_only_if_it_keeps_its_claims(string then, string now, UndoAction fate)
     {
-        ObjectStore live = _old.Put(Set, then).Copy().Put(Set, now).Put(Claim);
+        ObjectStore live = _old.Put(Set, then).Put(Claim).Copy().Put(Set, now);
+        _old.Put("horizontalpodautoscalers/shop/a", """{"spec":{"scaleTargetRef":{"name":"my-db"}}}""");
 
-        Assert.Equal(fate, FateOf(await RollBackAsync(live), "my-db"));
+        IReadOnlyList<LostObject> plan = await RollBackAsync(live);
+
+        Assert.Equal((fate, fate == Withheld), (FateOf(plan, "my-db"), FateOf(plan, "a") == Withheld));
+    }
+
+    [Theory]
+    [InlineData("pods/shop/my-db-1", Withheld)]
+    [InlineData("pods/shop/other", Create)]
+    public async Task A_StatefulSet_does_not_come_back_to_delete_the_claim_of_an_orphan(string pod, UndoAction fate)
+    {
+        ObjectStore live = _old.Copy().Put(Claim).Put(pod);
+        _old.Put(Set, Shrinking);
+
+        Assert.Equal(fate, FateOf(await _old.PlanRollbackAsync(live), "my-db"));
+        Assert.Equal(fate, FateOf(await _old.PlanAsync(live), "my-db"));
+    }
+
+    [Fact]
+    public async Task The_owner_of_a_namespace_with_a_claim_stays()
+    {
+        ObjectStore live = _old.Put(Claim).Copy().Put(Tenant).Put("namespaces/shop", "{}", Tenant);
+
+        Assert.Equal(Withheld, FateOf(await _old.PlanRollbackAsync(live, within: "example.com/"), "t"));
+    }
+
+    [Theory]
+    [InlineData(false, Delete)]
+    [InlineData(true, Conflict)]
+    public async Task A_new_owner_is_deleted_only_after_it_has_released_an_older_object(bool changes, UndoAction fate)
+    {
+        ObjectStore live = _old.Put(Secret).Copy().Put(Tenant).Put(Web, "{}", Tenant).Put(Secret, "{}", Web);
+        IReadOnlyList<LostObject> plan = await _old.PlanRollbackAsync(live);
+        if (changes)
+            live.Put(Secret, One, Web);
+        live.OnWritten = () => Assert.Equal(_old[Secret]!.Value, live[Secret]!.Value);
+
+        await _old.WriteAsync(plan, live);
+
+        Assert.Equal((fate, fate), (FateOf(plan, "t"), FateOf(plan, "web")));
+    }
+
+    [Fact]
+    public async Task The_owners_of_what_is_withheld_stay()
+    {
+        ObjectStore live = _old.Copy().Put(Tenant).Put(Web, "{}", Tenant).Put(Secret, Finalized, Web);
+
+        Assert.All(await RollBackAsync(live), each => Assert.Equal(Withheld, each.Fate));
+    }
+
+    [Fact]
+    public async Task A_node_that_exists_counts_as_an_owner()
+    {
+        ObjectStore live = _old.Put("minions/n").Put(Secret, One, "minions/n").Copy().Put(Secret, Two, "minions/n");
+
+        Assert.Equal(Update, Assert.Single(await RollBackAsync(live)).Fate);
+    }
+
+    [Theory]
+    [InlineData(true, "2999")]
+    [InlineData(false, "20")]
+    public async Task A_CronJob_does_not_get_its_old_status(bool exists, string year)
+    {
+        const string Job = "cronjobs/shop/a";
+        ObjectStore live = _old.Copy();
+        _old.Put(Job, """{"spec":"old","status":{"lastScheduleTime":"1999"}}""");
+        if (exists)
+            live.Put(Job, """{"spec":"new","status":{"lastScheduleTime":"2999"}}""");
+
+        await RollBackAsync(live);
+
+        Assert.Contains($"\"old\",\"status\":{{\"lastScheduleTime\":\"{year}", live[Job]!.Value.ToStringUtf8());
+    }
+
+    [Fact]
+    public async Task Nodes_and_volumes_come_back_if_a_client_has_deleted_all_keys()
+    {
+        const string Volume = "persistentvolumes/a";
+        const string Bound =
+            $$$$"""{"spec":{"claimRef":{"namespace":"shop","name":"data-my-db-1","uid":"{{{{Claim}}}}"}}}""";
+        _old.Put(Volume, Bound).Put("minions/n").Put(Set).Put(Claim, "{}", Set);
+        var live = new ObjectStore();
+        live.OnWritten = () => Assert.True(live[Volume] is null || live[Claim] is not null);
+
+        await RollBackAsync(live);
+
+        Assert.Equal(_old.Names, live.Names);
+    }
+
+    [Fact]
+    public async Task A_prefix_that_names_a_node_brings_it_back()
+    {
+        ObjectStore live = _old.Copy();
+
+        Assert.Equal(Create, FateOf(await _old.Put("minions/n").PlanRollbackAsync(live, within: "minions/n"), "n"));
+    }
+
+    [Fact]
+    public async Task Other_data_is_left_to_the_plain_undo()
+    {
+        ObjectStore live = _old.Copy();
+        Assert.Empty(await _old.PutRaw("jobs/a", """{"a":1}""").PlanRollbackAsync(live));
+
+        ObjectStore other = new ObjectStore().PutRaw("namespaces/kube-system", "a").PutRaw("namespaces/default", "a");
+        Assert.Empty(await other.Put(Web).PlanRollbackAsync(new ObjectStore()));
     }
 
     [Fact]

@@ -43,7 +43,7 @@ public sealed class HostedPlaneTests : IAsyncLifetime
         Assert.Contains("name yours with --prefix: /plane-a/, /plane-b/", output, Ordinal);
         Assert.Contains("withheld \"/plane-a/persistentvolumeclaims/shop/data-db-2\": it is new", output, Ordinal);
         Assert.Contains("withheld \"/plane-a/statefulsets/shop/db\": its old state may", output, Ordinal);
-        Assert.Matches(@"KvUsers:\s+plane-a,\s+plane-b", output);
+        Assert.Matches(@"KvUsers:\s+plane-a\s+\(/plane-a/\),\s+plane-b", output);
     }
 
     public async ValueTask InitializeAsync()

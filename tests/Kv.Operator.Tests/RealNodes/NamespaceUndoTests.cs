@@ -16,7 +16,7 @@ public sealed class NamespaceUndoTests : IDisposable
 {
     /// <summary>Prints what must come back of the objects that fill-shop.sh creates.</summary>
     internal const string Read = """
-        kinds=configmaps,secrets,deployments,replicasets,statefulsets,controllerrevisions,pvc,services,tills
+        kinds=configmaps,secrets,deployments,replicasets,statefulsets,controllerrevisions,pvc,services,tills,cj
         { kubectl get -n shop $kinds -o json; kubectl get -n shop namespace/shop job/done -o json; } |
             jq -c '.items[] | [(.metadata | .name, .uid, .ownerReferences), .data, .spec]'
         """;

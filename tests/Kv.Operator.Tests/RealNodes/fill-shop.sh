@@ -30,6 +30,7 @@ k create deployment web --image=$image
 k create service nodeport web --tcp=80
 k create job done --image=$image -- /app/kv-node version
 k create job endless --image=localhost/none
+k create cronjob yearly --image=localhost/none --schedule='0 0 29 2 *'
 k run bare --image=localhost/none
 k apply -f - <<END
 apiVersion: shop.example/v1

@@ -56,9 +56,12 @@ delete_shop() {
     kubectl delete namespace shop --timeout=3m
 }
 
+last_run() { kubectl get -n shop cronjob yearly -o 'jsonpath={.status.lastScheduleTime}'; }
+
 check_shop() {
     kubectl wait -n shop --for=jsonpath='{.status.phase}'=Bound pvc/data-db-{0,1} pv/data-db-{0,1}
     helm status -n shop menu
+    last_run | grep .
     [ -z "$(kubectl get -n shop pods -l job-name -o name)" ]
 }
 
@@ -70,6 +73,9 @@ read_others() {
 make_mistakes() {
     kubectl set image -n shop deployment/web '*=localhost/wrong'
     kubectl delete -n shop till main
+    kubectl label -n shop cronjob yearly wrong=yes
+    kubectl patch -n shop cronjob yearly --subresource status \
+        --patch '{"status":{"lastScheduleTime":"2999-01-01T00:00:00Z"}}'
     kubectl create -n shop deployment stray --image=localhost/wrong
     kubectl scale -n shop statefulset db --replicas=3
     create_volume data-db-2 Delete
@@ -77,6 +83,8 @@ make_mistakes() {
 
 check_rollback() {
     kubectl get -n shop deployment web -o 'jsonpath={..image}' | grep kv-node
+    kubectl get -n shop cronjobs -l '!wrong' -o name | grep yearly
+    last_run | grep 2999
     kubectl get -n shop till/main secret/till configmap/prices
     kubectl wait -n shop --for=delete deployment/stray
     kubectl wait -n shop --for=delete pods -l app=stray

@@ -41,8 +41,8 @@ public sealed class RestoreTests
     }
 
     [Theory]
-    [InlineData(true, KeyAccess.Write, "KvUsers: a, b. .* undo demo -n default --prefix /a/ --delete-new --to 41 ")]
-    [InlineData(false, KeyAccess.Write, "KvUsers: a, b.\n")]
+    [InlineData(true, KeyAccess.Write, "KvUsers: a ./a/., b ./b/.* undo demo -n default --delete-new --to 41 ")]
+    [InlineData(false, KeyAccess.Write, "KvUsers: a ./a/., b ./b/..\n")]
     [InlineData(true, KeyAccess.Read, "(?s)^(?!.*KvUsers)")]
     public async Task A_plan_names_the_users_of_a_shared_store(bool hasArchive, KeyAccess second, string pattern)
     {

@@ -3,20 +3,21 @@ using Mvccpb;
 
 namespace Kv.Backup;
 
-/// <summary>Compares a prefix in a replayed store with a running cluster, and writes the old values back in the order
-/// in which the keys were created. A key often refers to an older one, and a client such as Kubernetes' garbage
-/// collector deletes it if it sees it first.</summary>
+/// <summary>Writes the values of a replayed store back into a running cluster, in the order in which the keys were
+/// created. A key often refers to an older one, and a client may reject or delete it if it sees it first.</summary>
 public sealed class PrefixUndo(KeyReader old, MemberSession cluster, UndoOptions options)
 {
     private const int WritesMax = 16;
 
+    /// <param name="changes">The differences that <see cref="UndoOptions.CompareAsync"/> has found.</param>
     /// <param name="report">Gets each key that differs. A listing is in the order of the keys.</param>
-    public async Task RunAsync(Action<UndoAction, ByteString> report, CancellationToken cancellationToken)
+    public async Task RunAsync(
+        IAsyncEnumerable<(KeyValue? Then, KeyValue? Now)> changes,
+        Action<UndoAction, ByteString> report,
+        CancellationToken cancellationToken)
     {
         var writer = new UndoWriter(cluster, options);
         Queue<(Task<UndoAction> Outcome, ByteString Key)> running = new();
-        IAsyncEnumerable<(KeyValue?, KeyValue?)> changes =
-            options.CompareAsync(old, KeyReader.Of(cluster, options.Revision, cancellationToken));
         try
         {
             await foreach ((KeyValue? then, KeyValue? now) in options.Writes ? InOrderAsync(changes) : changes)

@@ -16,7 +16,7 @@ public sealed record UndoOptions(ByteString Prefix, long Revision)
     public bool Writes { get; init; }
 
     /// <summary>Returns both versions of each selected key that differs, in the order of the keys.</summary>
-    internal async IAsyncEnumerable<(KeyValue? Then, KeyValue? Now)> CompareAsync(KeyReader old, KeyReader compared)
+    public async IAsyncEnumerable<(KeyValue? Then, KeyValue? Now)> CompareAsync(KeyReader old, KeyReader compared)
     {
         await using IAsyncEnumerator<KeyValue> past = ListAsync(old).GetAsyncEnumerator();
         await using IAsyncEnumerator<KeyValue> live = ListAsync(compared).GetAsyncEnumerator();

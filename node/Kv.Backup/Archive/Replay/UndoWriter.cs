@@ -61,12 +61,16 @@ internal sealed class UndoWriter(MemberSession cluster, UndoOptions options)
         }
         catch (RpcException fault) when (!token.IsCancellationRequested)
         {
-            string advice = fault.Status.Detail == KvErrorTable.Text(KvError.NoSpace)
-                ? "; the store or the key's prefix is above its quota, so make room and run the undo again"
-                : "";
-            throw new CommandFailedException(
-                $"cannot write '{key.ToStringUtf8()}': {cluster.Describe(fault)}{advice}");
+            throw Explain(cluster, $"'{key.ToStringUtf8()}'", fault);
         }
+    }
+
+    public static CommandFailedException Explain(MemberSession cluster, string written, RpcException fault)
+    {
+        string advice = fault.Status.Detail == KvErrorTable.Text(KvError.NoSpace)
+            ? "; the store or the key's prefix is above its quota, so make room and run the undo again"
+            : "";
+        return new CommandFailedException($"cannot write {written}: {cluster.Describe(fault)}{advice}");
     }
 
     /// <summary>Whether a smaller transaction could succeed.</summary>

@@ -1,5 +1,7 @@
+using k8s.Models;
 using Kv.Operator.Access.Users;
 using Kv.Operator.Api;
+using Kv.Operator.Problems;
 
 namespace Kv.Operator.Backups.Restores;
 
@@ -8,6 +10,7 @@ namespace Kv.Operator.Backups.Restores;
 internal static class SharedStore
 {
     private const int NamedMax = 10;
+    private const int PrefixLengthMax = 64;
 
     /// <param name="moment">The plugin's flags for the restored moment; null if the archive may lack it.</param>
     /// <returns>Null unless several KvUsers write.</returns>
@@ -17,20 +20,21 @@ internal static class SharedStore
         if (writers.Length < 2)
             return null;
         string more = writers.Length > NamedMax ? $" and {writers.Length - NamedMax} more" : "";
-        string names = string.Join(", ", writers.Take(NamedMax).Select(user => user.Metadata.Name));
+        string names = string.Join(", ", writers.Take(NamedMax).Select(NameWithPrefix));
         string warning = $"The restore takes back the data of all these KvUsers: {names}{more}.";
-        string? prefix = writers.SelectMany(WritesOf).Select(each => each.Prefix).FirstOrDefault(IsPlain);
-        bool canUndo = context is { ClusterRevision: not null, Layout.ArchiveDestination: not null };
-        return canUndo && prefix is not null && moment is not null
-            ? $"{warning} To take back one prefix alone, such as {prefix}, do not confirm, and run kubectl kv undo " +
-                $"{context.View.Desired.Arguments} --prefix {prefix} --delete-new {moment}"
+
+        // Only the user knows which prefix is meant, and the command deletes keys.
+        return context is { ClusterRevision: not null, Layout.ArchiveDestination: not null } && moment is not null
+            ? $"{warning} To take back one prefix alone, do not confirm, and run kubectl kv undo " +
+                $"{context.View.Desired.Arguments} --delete-new {moment} --prefix PREFIX"
             : warning;
     }
 
     private static IEnumerable<KeyPermission> WritesOf(V1KvUser user) =>
         (user.Spec.Permissions ?? []).Where(each => each.Access != KeyAccess.Read);
 
-    // The prefix goes into a command that a person copies into a shell.
-    private static bool IsPlain(string? prefix) =>
-        prefix is ['/', ..] && prefix.All(each => char.IsAsciiLetterOrDigit(each) || each is '/' or '-' or '_' or '.');
+    private static string NameWithPrefix(V1KvUser user) =>
+        WritesOf(user).ToArray() is [{ Prefix: { Length: > 0 and <= PrefixLengthMax } prefix }]
+            ? $"{user.Name()} ({PrintableText.Of(prefix)})"
+            : user.Name();
 }

@@ -1,0 +1,45 @@
+using Mvccpb;
+
+namespace Kv.Backup;
+
+/// <summary>Takes the objects of Kubernetes' API servers out of the undo for a prefix, and plans them by control plane.
+/// </summary>
+public sealed class ControlPlaneUndo
+{
+    /// <summary>The longest prefix comes first.</summary>
+    private readonly List<RollbackPlan> _plans = [];
+
+    private ControlPlaneUndo()
+    {
+    }
+
+    /// <param name="live">Reads the present state of the cluster.</param>
+    public static async Task<ControlPlaneUndo> FindAsync(UndoOptions options, KeyReader old, KeyReader live)
+    {
+        var undo = new ControlPlaneUndo();
+        foreach (ControlPlane plane in await ControlPlane.OverlappingAsync(old, live, options.Prefix))
+            undo._plans.Add(await RollbackPlan.BeginAsync(plane, options, old, live));
+        return undo;
+    }
+
+    /// <returns>The changes that are not those of objects.</returns>
+    public async IAsyncEnumerable<(KeyValue? Then, KeyValue? Now)> TakeFromAsync(
+        IAsyncEnumerable<(KeyValue? Then, KeyValue? Now)> changes)
+    {
+        await foreach ((KeyValue? then, KeyValue? now) in changes)
+        {
+            if (_plans.Find(each => each.Covers((then ?? now)!)) is { } plan)
+                await plan.AddAsync(then, now);
+            else
+                yield return (then, now);
+        }
+    }
+
+    public async Task<IReadOnlyList<LostObject>> PlanAsync()
+    {
+        List<LostObject> objects = [];
+        foreach (RollbackPlan plan in _plans)
+            objects.AddRange(await plan.CompleteAsync());
+        return objects;
+    }
+}
