@@ -42,10 +42,17 @@ internal sealed class PeerRepairHandler(IPeerMember member, PeerTransport transp
         return await repairs.CheckAsync(revision, call.CancellationToken) ? PeerHttpHandler.NoContent() : Damaged();
     }
 
-    public PlainResponse ReportStates(PlainHttpCall call) => !HttpMethods.IsGet(call.Method)
-        ? PlainResponse.OnlyGet()
-        : RefuseOtherCluster(call)
-            ?? new PlainResponse(StatusCodes.Status200OK, "application/octet-stream", repairs.ReportStates().Encode());
+    public PlainResponse ReportStates(PlainHttpCall call)
+    {
+        if (!HttpMethods.IsGet(call.Method))
+            return PlainResponse.OnlyGet();
+        if (RefuseOtherCluster(call) is { } refusal)
+            return refusal;
+        StateReport report = repairs.ReportStates();
+        if (call.Query("rights") != "true")
+            report = report.WithoutRights();
+        return new PlainResponse(StatusCodes.Status200OK, "application/octet-stream", report.Encode());
+    }
 
     public async ValueTask<PlainResponse> CommitBarrierAsync(PlainHttpCall call)
     {

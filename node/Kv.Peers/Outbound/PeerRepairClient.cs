@@ -36,7 +36,7 @@ public sealed class PeerRepairClient(PeerClient client, LogMetadata self)
     public async Task<StateReport?> GetStatesAsync(Uri peer, CancellationToken cancellationToken)
     {
         using HttpResponseMessage response = await client.SendInClusterAsync(
-            HttpMethod.Get, peer, "/members/states", self.ClusterId, null, cancellationToken);
+            HttpMethod.Get, peer, "/members/states?rights=true", self.ClusterId, null, cancellationToken);
         return response.StatusCode == HttpStatusCode.OK
             ? StateReport.Decode(await PeerClient.ReadAsync(response, cancellationToken))
             : null;

@@ -4,6 +4,7 @@ using Google.Protobuf;
 using Kv.Files;
 using Kv.Files.Log;
 using Kv.Raft;
+using Kv.Store;
 using Kvoperator;
 
 namespace Kv.Replication;
@@ -43,7 +44,7 @@ public sealed class LogFeedCursor(IDisk disk, MemberFiles files, ulong first, Ti
         _packed.ResetWrittenCount();
         bool isThere = _tail.TryRead(applied.Index, applied.Term, (type, term, data) =>
         {
-            PackedEntries.Write(_packed, type, term, data);
+            PackedEntries.Write(_packed, type, term, type == (int)EntryType.Normal ? ArchivedRules.Mark(data) : data);
             return _packed.WrittenCount < BatchBytes;
         });
         LoginEntry.Blank(MemoryMarshal.AsMemory(_packed.WrittenMemory).Span);

@@ -3,55 +3,70 @@ using Kv.Store;
 
 namespace Kv.Replication;
 
-public sealed record StateHash(ulong Index, uint Hash);
+/// <param name="RightsHash">See <see cref="AuthHashes.Rights"/>. Null from releases before 11.0.0.</param>
+public sealed record StateHash(ulong Index, uint Hash, uint? RightsHash = null);
 
-/// <summary>A member's <see cref="AppliedStates"/>, as it sends them to a peer. Numbers are big-endian.
+/// <summary>A member's <see cref="AppliedStates"/>, as it sends them to a peer. Numbers are big-endian. Releases before
+/// 11.0.0 know only format 1, so a member sends format 2 only if the peer asks for it.
 /// <code>
-/// | format (1 byte) | is a copy (1) | index (8) | hash (4) | index | hash | ...
+/// | 1 | is a copy (1 byte) | index (8) | hash (4) | index | hash | ...
+/// | 2 | is a copy (1 byte) | index (8) | hash (4) | hash of the rights (4) | index | ...
 /// </code></summary>
 /// <param name="IsCopy">See <see cref="MemberMarks.IsCopy"/>.</param>
 public sealed record StateReport(IReadOnlyList<StateHash> Hashes, bool IsCopy)
 {
-    public const byte Format = 1;
     public const int HashesMax = 257;
 
+    private const byte FormatWithoutRights = 1;
+    private const byte FormatWithRights = 2;
     private const int HeadBytes = 2;
-    private const int HashBytes = sizeof(ulong) + sizeof(uint);
+    private const int RightsOffset = sizeof(ulong) + sizeof(uint);
+
+    private bool HasRights => Hashes.All(static each => each.RightsHash is not null);
 
     /// <summary>Returns null for any other format, which then counts as no answer.</summary>
     public static StateReport? Decode(ReadOnlySpan<byte> bytes)
     {
-        if (bytes is not [Format, 0 or 1, .. var rest] || rest.Length % HashBytes != 0
-            || rest.Length > HashesMax * HashBytes)
-        {
+        if (bytes is not [FormatWithoutRights or FormatWithRights, 0 or 1, .. var rest])
             return null;
-        }
+        bool hasRights = bytes[0] == FormatWithRights;
+        int itemBytes = ItemBytes(hasRights);
+        if (rest.Length % itemBytes != 0 || rest.Length > HashesMax * itemBytes)
+            return null;
 
         var hashes = new List<StateHash>();
-        for (; !rest.IsEmpty; rest = rest[HashBytes..])
+        for (; !rest.IsEmpty; rest = rest[itemBytes..])
         {
             uint hash = BinaryPrimitives.ReadUInt32BigEndian(rest[sizeof(ulong)..]);
-            hashes.Add(new StateHash(BinaryPrimitives.ReadUInt64BigEndian(rest), hash));
+            uint? rights = hasRights ? BinaryPrimitives.ReadUInt32BigEndian(rest[RightsOffset..]) : null;
+            hashes.Add(new StateHash(BinaryPrimitives.ReadUInt64BigEndian(rest), hash, rights));
         }
 
         return new StateReport(hashes, IsCopy: bytes[1] == 1);
     }
 
+    public StateReport WithoutRights() =>
+        this with { Hashes = [.. Hashes.Select(static each => each with { RightsHash = null })] };
+
     public byte[] Encode()
     {
-        byte[] bytes = new byte[HeadBytes + (Hashes.Count * HashBytes)];
-        (bytes[0], bytes[1]) = (Format, IsCopy ? (byte)1 : (byte)0);
+        int itemBytes = ItemBytes(HasRights);
+        byte[] bytes = new byte[HeadBytes + (Hashes.Count * itemBytes)];
+        (bytes[0], bytes[1]) = (HasRights ? FormatWithRights : FormatWithoutRights, IsCopy ? (byte)1 : (byte)0);
         for (int each = 0; each < Hashes.Count; each++)
         {
-            Span<byte> place = bytes.AsSpan(HeadBytes + (each * HashBytes));
+            Span<byte> place = bytes.AsSpan(HeadBytes + (each * itemBytes), itemBytes);
             BinaryPrimitives.WriteUInt64BigEndian(place, Hashes[each].Index);
             BinaryPrimitives.WriteUInt32BigEndian(place[sizeof(ulong)..], Hashes[each].Hash);
+            if (Hashes[each].RightsHash is { } rights)
+                BinaryPrimitives.WriteUInt32BigEndian(place[RightsOffset..], rights);
         }
 
         return bytes;
     }
 
-    /// <summary>Compares at the newest of this report's indexes that the most members know.</summary>
+    /// <summary>Compares at the newest of this report's indexes that the most members know. The rights count only if
+    /// every report has them.</summary>
     /// <param name="reports">One for each member, including this one. Null if the member has sent none.</param>
     public HashVote Compare(IReadOnlyList<ClusterMember> members, IReadOnlyList<StateReport?> reports)
     {
@@ -63,10 +78,16 @@ public sealed record StateReport(IReadOnlyList<StateHash> Hashes, bool IsCopy)
                 (index, most) = (own.Index, count);
         }
 
-        IEnumerable<MemberHash> hashes = members.Select((member, each) =>
-            new MemberHash(member.Id, !member.IsLearner, reports[each]?.At(index), reports[each] is { IsCopy: true }));
+        bool comparesRights = reports.All(static report => report is null || report.HasRights);
+        IEnumerable<MemberHash> hashes = members.Zip(reports, (member, report) => new MemberHash(
+            member.Id, !member.IsLearner, HashOf(report?.At(index), comparesRights), report is { IsCopy: true }));
         return new HashVote([.. hashes]) { Subject = $"hash of revisions, users, roles and leases at index {index}" };
     }
 
-    private uint? At(ulong index) => Hashes.FirstOrDefault(each => each.Index == index)?.Hash;
+    private static int ItemBytes(bool hasRights) => hasRights ? RightsOffset + sizeof(uint) : RightsOffset;
+
+    private static uint? HashOf(StateHash? state, bool withRights) =>
+        withRights && state?.RightsHash is { } rights ? AuthHashes.Append(state.Hash, rights) : state?.Hash;
+
+    private StateHash? At(ulong index) => Hashes.FirstOrDefault(each => each.Index == index);
 }

@@ -3,6 +3,7 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
 using Kv.Server.Consensus;
+using Kv.Server.Maintenance;
 using Kv.Server.Tokens;
 using Kv.Store;
 
@@ -19,6 +20,9 @@ internal sealed class AuthGrpcService(
     ResponseHeaders headers,
     UserLogins logins) : Auth.AuthBase
 {
+    // A change of permissions is planned from the role as it is, so no other change may come in between.
+    private readonly OneAtATime _changingPermissions = new();
+
     public override async Task<AuthEnableResponse> AuthEnable(AuthEnableRequest request, ServerCallContext context)
     {
         var logged = new InternalRaftRequest { AuthEnable = request };
@@ -172,15 +176,23 @@ internal sealed class AuthGrpcService(
     public override async Task<AuthRoleGrantPermissionResponse> RoleGrantPermission(
         AuthRoleGrantPermissionRequest request, ServerCallContext context)
     {
-        var logged = new InternalRaftRequest { AuthRoleGrantPermission = request };
-        return new AuthRoleGrantPermissionResponse { Header = await LogAsync(logged, context) };
+        Caller caller = await RequireRootAsync(context);
+        using OneAtATime.Exit exit = await _changingPermissions.EnterAsync(context.CancellationToken);
+        auth.TryGetRole(request.Name, out Role? role);
+        await LogStepsAsync(PermissionPlan.ForGrant(role, request), caller);
+        return new AuthRoleGrantPermissionResponse { Header = headers.Now() };
     }
 
     public override async Task<AuthRoleRevokePermissionResponse> RoleRevokePermission(
         AuthRoleRevokePermissionRequest request, ServerCallContext context)
     {
+        Caller caller = await RequireRootAsync(context);
+        using OneAtATime.Exit exit = await _changingPermissions.EnterAsync(context.CancellationToken);
+        var range = new Permission { Key = request.Key, RangeEnd = request.RangeEnd };
+        if (auth.TryGetRole(request.Role, out Role? role))
+            await LogStepsAsync(PermissionPlan.RemoveAbandonedBridge(role, range), caller);
         var logged = new InternalRaftRequest { AuthRoleRevokePermission = request };
-        return new AuthRoleRevokePermissionResponse { Header = await LogAsync(logged, context) };
+        return new AuthRoleRevokePermissionResponse { Header = await LogAsync(logged, caller) };
     }
 
     private Task<string> HashAsync(string password, string offered, ServerCallContext context) =>
@@ -239,6 +251,23 @@ internal sealed class AuthGrpcService(
         long revision = (await log.ProposeAsync(request, caller)).Revision;
         GrpcErrors.ThrowIfRefused(log.IsSealed ? KvError.Sealed : KvError.None);
         return headers.At(revision);
+    }
+
+    // The steps go on if the client leaves, so that only a failure can leave a change half done.
+    private async Task LogStepsAsync(IEnumerable<InternalRaftRequest> steps, Caller caller)
+    {
+        GrpcErrors.ThrowIfRefused(log.IsSealed ? KvError.Sealed : KvError.None);
+        foreach (InternalRaftRequest step in steps)
+        {
+            try
+            {
+                await LogAsync(step, caller);
+            }
+            catch (RpcException refusal) when (refusal.Status.Detail == KvErrorTable.Text(KvError.PermissionNotGranted))
+            {
+                // A call to another member has just revoked the same permission.
+            }
+        }
     }
 
     // Rejects non-root callers before they cause any work or log entries. Waits for a read index first, because this

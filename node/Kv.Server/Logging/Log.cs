@@ -250,6 +250,12 @@ internal static partial class Log
     [LoggerMessage(LogLevel.Information, "successfully sent database snapshot to client")]
     public static partial void SentSnapshot(ILogger log, long totalBytes, string size, TimeSpan took);
 
+    [LoggerMessage(
+        LogLevel.Warning,
+        "a grant through etcd or an earlier release has left the role with a right that it was meant to take away; "
+        + "repeat the grant through this member")]
+    public static partial void KeptUnintendedRight(ILogger log, string roleName);
+
     [LoggerMessage(LogLevel.Warning, "alarm raised")]
     public static partial void RaisedAlarm(ILogger log, string alarm, string from);
 

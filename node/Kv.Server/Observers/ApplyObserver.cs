@@ -105,6 +105,9 @@ internal sealed class ApplyObserver : IApplyObserver
             case InternalRaftRequest.AlarmFieldNumber:
                 _notices.ReportAlarmChanges();
                 break;
+            case InternalRaftRequest.AuthRoleGrantPermissionFieldNumber:
+                ReportUnintendedRights(InternalRaftRequest.Parser.ParseFrom(entry).AuthRoleGrantPermission.Name);
+                break;
             case 0 when !_hasToldV2 && V2Keys.PathOf(entry) is { } path:
                 _hasToldV2 = true;
                 Log.IgnoredV2Write(_log, path);
@@ -113,6 +116,12 @@ internal sealed class ApplyObserver : IApplyObserver
                 _notices.ReportVersionChange();
                 break;
         }
+    }
+
+    private void ReportUnintendedRights(string roleName)
+    {
+        if (_store.Auth.HasUnintendedRights(roleName))
+            Log.KeptUnintendedRight(_log, roleName);
     }
 
     private double GrantedTtl(ReadOnlySpan<byte> entry)

@@ -18,7 +18,8 @@ public sealed class Applier(StoreParts parts, ulong clusterId, ulong memberId)
 
     /// <summary>Applies an entry and writes the response to <paramref name="reply"/>, which is null if no client is
     /// waiting.</summary>
-    public KvError Apply(ulong index, ulong term, ReadOnlySpan<byte> entry, Reply? reply)
+    public KvError Apply(
+        ulong index, ulong term, ReadOnlySpan<byte> entry, Reply? reply, EntryRules rules = EntryRules.Etcd)
     {
         // A leader starts its term with an empty entry.
         if (entry.IsEmpty)
@@ -35,7 +36,7 @@ public sealed class Applier(StoreParts parts, ulong clusterId, ulong memberId)
             LoggedRequest.PutField => parts.Kv.Put(request.Body, header, reply?.Writer),
             LoggedRequest.TxnField => parts.Kv.Txn(request.Body, header, reply?.Writer),
             LoggedRequest.DeleteRangeField => parts.Kv.DeleteRange(request.Body, header, reply?.Writer),
-            _ => ApplyDecoded(index, Decode(index, entry), reply),
+            _ => ApplyDecoded(index, Decode(index, entry), rules, reply),
         };
         reply?.Revision = parts.Kv.CurrentRevision;
         if (request.Field == LoggedRequest.TxnField)
@@ -55,7 +56,7 @@ public sealed class Applier(StoreParts parts, ulong clusterId, ulong memberId)
         }
     }
 
-    private KvError ApplyDecoded(ulong index, InternalRaftRequest request, Reply? reply)
+    private KvError ApplyDecoded(ulong index, InternalRaftRequest request, EntryRules rules, Reply? reply)
     {
         IMessage? answer = null;
         KvError error;
@@ -70,15 +71,16 @@ public sealed class Applier(StoreParts parts, ulong clusterId, ulong memberId)
         else if (request.Alarm is { } alarm)
             error = _cluster.ApplyAlarm(alarm, out answer);
         else if (!_cluster.TryApply(index, request, out error))
-            error = ApplyAuth(new GlobalEntryId(clusterId, index), request, out answer);
+            error = ApplyAuth(new GlobalEntryId(clusterId, index), request, rules, out answer);
 
         reply?.Message = answer;
         return error;
     }
 
     // Read-only requests, such as auth_user_get, need no action here.
-    private KvError ApplyAuth(in GlobalEntryId place, InternalRaftRequest request, out IMessage? answer) =>
-        _auth.TryApply(place, request, out KvError error, out answer) ? error : KvError.None;
+    private KvError ApplyAuth(
+        in GlobalEntryId place, InternalRaftRequest request, EntryRules rules, out IMessage? answer) =>
+        _auth.TryApply(place, request, rules, out KvError error, out answer) ? error : KvError.None;
 
     private KvError Grant(LeaseGrantRequest request, out IMessage? answer)
     {

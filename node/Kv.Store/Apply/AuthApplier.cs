@@ -8,7 +8,8 @@ namespace Kv.Store;
 internal sealed class AuthApplier(AuthStore auth, ITokens tokens)
 {
     /// <summary>Returns false if the request is not an auth change.</summary>
-    public bool TryApply(in GlobalEntryId place, InternalRaftRequest request, out KvError error, out IMessage? answer)
+    public bool TryApply(
+        in GlobalEntryId place, InternalRaftRequest request, EntryRules rules, out KvError error, out IMessage? answer)
     {
         answer = null;
         error = KvError.None;
@@ -19,7 +20,7 @@ internal sealed class AuthApplier(AuthStore auth, ITokens tokens)
         else if (request.AuthDisable is not null)
             Disable();
         else
-            return TryApplyUser(place, request, ref error) || TryApplyRole(request, ref error);
+            return TryApplyUser(place, request, ref error) || TryApplyRole(request, rules, ref error);
         return true;
     }
 
@@ -40,14 +41,14 @@ internal sealed class AuthApplier(AuthStore auth, ITokens tokens)
         return true;
     }
 
-    private bool TryApplyRole(InternalRaftRequest request, ref KvError error)
+    private bool TryApplyRole(InternalRaftRequest request, EntryRules rules, ref KvError error)
     {
         if (request.AuthRoleAdd is { } add)
             error = auth.AddRole(add.Name);
         else if (request.AuthRoleDelete is { } delete)
             error = auth.DeleteRole(delete.Role);
         else if (request.AuthRoleGrantPermission is { } grant)
-            error = auth.GrantPermission(grant.Name, grant.Perm);
+            error = auth.GrantPermission(grant.Name, grant.Perm, rules);
         else if (request.AuthRoleRevokePermission is { } revoke)
             error = auth.RevokePermission(revoke.Role, revoke.Key, revoke.RangeEnd);
         else

@@ -8,8 +8,11 @@ public static class PermissionChecks
 {
     private const int LeaseRevokeField = 9;
 
-    public static KvError Check(StoreParts parts, in LoggedRequest request) => Check(
-        parts, new Caller(parts.Auth.NameOf(request.UserName), request.AuthRevision), request.Field, request.Body);
+    public static KvError Check(StoreParts parts, in LoggedRequest request)
+    {
+        var caller = new Caller(parts.Auth.NameOf(request.UserName), request.AuthRevision) { IsFromLog = true };
+        return Check(parts, caller, request.Field, request.Body);
+    }
 
     /// <param name="field">The request's field in a log entry.</param>
     public static KvError Check(StoreParts parts, Caller caller, int field, ReadOnlySpan<byte> request) => field switch
@@ -45,7 +48,7 @@ public static class PermissionChecks
             : parts.Leases.CheckKeys(
                 lease,
                 (key, end) => parts.Auth.CheckRange(caller, isWrite: true, key, end),
-                parts.Auth.PermissionsOf(caller.UserName));
+                parts.Auth.PermissionsOf(caller));
     }
 
     private static KvError Put(StoreParts parts, Caller caller, ReadOnlySpan<byte> request)

@@ -6,6 +6,8 @@ namespace Kv.Store;
 /// contains it. Built once per user and auth revision.</summary>
 internal sealed class AuthPermissions
 {
+    public static readonly AuthPermissions None = new([]);
+
     private readonly List<KeyInterval> _read;
     private readonly List<KeyInterval> _write;
 
@@ -16,9 +18,10 @@ internal sealed class AuthPermissions
         foreach (Permission permission in roles.SelectMany(role => role.KeyPermission))
         {
             var interval = KeyInterval.Of(permission.Key.Span, permission.RangeEnd.Span);
-            if (permission.PermType is Permission.Types.Type.Read or Permission.Types.Type.Readwrite)
+            KeyRights rights = RolePermissions.RightsOf(permission);
+            if (rights.HasFlag(KeyRights.Read))
                 read.Add(interval);
-            if (permission.PermType is Permission.Types.Type.Write or Permission.Types.Type.Readwrite)
+            if (rights.HasFlag(KeyRights.Write))
                 write.Add(interval);
         }
 

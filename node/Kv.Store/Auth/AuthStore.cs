@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Authpb;
@@ -74,7 +75,7 @@ public sealed class AuthStore
             return KvError.UserEmpty;
         if (caller.AuthRevision < view.Revision)
             return KvError.AuthOldRevision;
-        return view.AccessOf(caller.UserName).Covers(isWrite, key, rangeEnd)
+        return view.AccessOf(caller.UserName).Covers(caller, isWrite, key, rangeEnd)
             ? KvError.None
             : KvError.PermissionDenied;
     }
@@ -93,8 +94,12 @@ public sealed class AuthStore
         return view.Users.ContainsKey(userName) ? KvError.PermissionDenied : KvError.UserNotFound;
     }
 
-    /// <summary>Returns an object that stays the same only as long as the user's permissions do.</summary>
-    public object PermissionsOf(string userName) => _view.AccessOf(userName);
+    /// <summary>Returns an object that stays the same only as long as the caller's permissions do.</summary>
+    public object PermissionsOf(Caller caller) => _view.AccessOf(caller.UserName).PermissionsFor(caller);
+
+    /// <summary>Whether a grant that this process has applied has left the role with a right that it was meant to take
+    /// away; see <see cref="RolePermissions.Grant"/>.</summary>
+    public bool HasUnintendedRights(string roleName) => _view.IntendedRoles.ContainsKey(roleName);
 
     /// <summary>Whether the user still has the password that it had at an auth revision. For revisions from before
     /// this process started, or not reached yet, that is unknown, and the result is false.</summary>
@@ -218,7 +223,7 @@ public sealed class AuthStore
         if (Encoding.UTF8.GetByteCount(name) > NameBytesMax)
             return KvError.RequestTooLarge;
 
-        Store(new Role { Name = ByteString.CopyFromUtf8(name) });
+        Store(new Role { Name = ByteString.CopyFromUtf8(name) }, intended: null);
         Bump();
         return KvError.None;
     }
@@ -239,7 +244,7 @@ public sealed class AuthStore
         return KvError.None;
     }
 
-    public KvError GrantPermission(string roleName, Permission? permission)
+    public KvError GrantPermission(string roleName, Permission? permission, EntryRules rules = EntryRules.Etcd)
     {
         if (permission is null)
             return KvError.PermissionNotGiven;
@@ -248,8 +253,17 @@ public sealed class AuthStore
         if (!TryGetRole(roleName, out Role? role))
             return KvError.RoleNotFound;
 
-        IEnumerable<Permission> others = role.KeyPermission.Where(held => !IsSameRange(held, permission));
-        Store(WithPermissions(role, others.Append(permission)));
+        // As in etcd, unknown fields are not stored.
+        var granted =
+            new Permission { PermType = permission.PermType, Key = permission.Key, RangeEnd = permission.RangeEnd };
+        Role changed = rules == EntryRules.Etcd
+            ? RolePermissions.Grant(role, granted)
+            : RolePermissions.Replace(role, permission);
+        Role? intended = _view.IntendedRoles.GetValueOrDefault(roleName);
+        KeyRights rights = RolePermissions.RightsOf(changed.KeyPermission.Where(held => held.HasRangeOf(granted)));
+        if (intended is not null || rights != RolePermissions.RightsOf(granted))
+            intended = RolePermissions.Replace(intended ?? role, granted);
+        Store(changed, intended);
         Bump();
         return KvError.None;
     }
@@ -260,11 +274,12 @@ public sealed class AuthStore
             return KvError.RoleNotFound;
 
         var revoked = new Permission { Key = key, RangeEnd = rangeEnd };
-        List<Permission> others = [.. role.KeyPermission.Where(held => !IsSameRange(held, revoked))];
-        if (others.Count == role.KeyPermission.Count)
+        Role changed = RolePermissions.Revoke(role, revoked);
+        if (changed.KeyPermission.Count == role.KeyPermission.Count)
             return KvError.PermissionNotGranted;
 
-        Store(WithPermissions(role, others));
+        Role? intended = _view.IntendedRoles.GetValueOrDefault(roleName);
+        Store(changed, intended is null ? null : RolePermissions.Revoke(intended, revoked));
         Bump();
         return KvError.None;
     }
@@ -287,8 +302,8 @@ public sealed class AuthStore
         OnChanged?.Invoke();
     }
 
-    private static bool IsSameRange(Permission left, Permission right) =>
-        left.Key == right.Key && left.RangeEnd == right.RangeEnd;
+    private static bool HaveSameRights(Role left, Role right) =>
+        RolePermissions.RightsByRange(left).ToHashSet().SetEquals(RolePermissions.RightsByRange(right));
 
     private static User WithRoles(User user, IEnumerable<string> roles)
     {
@@ -298,19 +313,10 @@ public sealed class AuthStore
         return changed;
     }
 
-    private static Role WithPermissions(Role role, IEnumerable<Permission> permissions)
-    {
-        Role changed = role.Clone();
-        changed.KeyPermission.Clear();
-        changed.KeyPermission.AddRange(
-            permissions.OrderBy(held => held.Key, ByteStringOrder.Instance));
-        return changed;
-    }
-
     private static AuthView Load(IBucketReader from)
     {
-        var users = new SortedDictionary<string, User>(StringComparer.Ordinal);
-        var roles = new SortedDictionary<string, Role>(StringComparer.Ordinal);
+        var users = ImmutableSortedDictionary.CreateBuilder<string, User>(StringComparer.Ordinal);
+        var roles = ImmutableSortedDictionary.CreateBuilder<string, Role>(StringComparer.Ordinal);
         bool isEnabled = false;
         ulong revision = 1;
         from.ForEach(StoreBucket.AuthUsers, (key, value) =>
@@ -329,7 +335,7 @@ public sealed class AuthStore
             isEnabled = ReadEnabled(from, enabled);
         if (from.TryGet(StoreBucket.Auth, RevisionKey, out byte[] stored))
             revision = ReadRevision(from, stored);
-        return new AuthView(isEnabled, revision, users, roles);
+        return new AuthView(isEnabled, revision, users.ToImmutable(), roles.ToImmutable(), intendedRoles: []);
     }
 
     private static void RequireName(IBucketReader from, StoreBucket bucket, ReadOnlySpan<byte> key, ByteString name)
@@ -357,10 +363,10 @@ public sealed class AuthStore
         _view = _view.WithUser(user);
     }
 
-    private void Store(Role role)
+    private void Store(Role role, Role? intended)
     {
         _backend.Put(StoreBucket.AuthRoles, role.Name.Span, role.ToByteArray());
-        _view = _view.WithRole(role);
+        _view = _view.WithRole(role, intended is null || HaveSameRights(role, intended) ? null : intended);
     }
 
     private void Bump()

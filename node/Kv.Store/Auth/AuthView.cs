@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using System.Text;
 using Authpb;
 
@@ -9,8 +10,9 @@ namespace Kv.Store;
 internal sealed class AuthView(
     bool isEnabled,
     ulong revision,
-    SortedDictionary<string, User> users,
-    SortedDictionary<string, Role> roles)
+    ImmutableSortedDictionary<string, User> users,
+    ImmutableSortedDictionary<string, Role> roles,
+    ImmutableDictionary<string, Role> intendedRoles)
 {
     // Names up to this length are decoded on the stack. Longer ones allocate a string.
     private const int ShortNameBytes = 256;
@@ -21,9 +23,14 @@ internal sealed class AuthView(
 
     public ulong Revision { get; } = revision;
 
-    public SortedDictionary<string, User> Users { get; } = users;
+    public ImmutableSortedDictionary<string, User> Users { get; } = users;
 
-    public SortedDictionary<string, Role> Roles { get; } = roles;
+    public ImmutableSortedDictionary<string, Role> Roles { get; } = roles;
+
+    /// <summary>The roles in which a grant has left an earlier right in force, as they would be without that right. A
+    /// member of release 10 has them in this form, so calls are checked against it: no write may reach the log that
+    /// such a member would refuse. The files do not record these roles.</summary>
+    public ImmutableDictionary<string, Role> IntendedRoles { get; } = intendedRoles;
 
     /// <summary>Returns a user's permissions. Unknown users are not cached, because that would let the cache grow
     /// without bound.</summary>
@@ -32,7 +39,7 @@ internal sealed class AuthView(
         if (_access.TryGetValue(userName, out UserAccess? known))
             return known;
         return Users.TryGetValue(userName, out User? user)
-            ? _access.GetOrAdd(userName, UserAccess.Of(user, Roles))
+            ? _access.GetOrAdd(userName, UserAccess.Of(user, Roles, IntendedRoles))
             : UserAccess.None;
     }
 
@@ -49,37 +56,22 @@ internal sealed class AuthView(
     }
 
     public AuthView With(bool? isEnabled = null, ulong? revision = null) =>
-        new(isEnabled ?? IsEnabled, revision ?? Revision, Users, Roles);
+        new(isEnabled ?? IsEnabled, revision ?? Revision, Users, Roles, IntendedRoles);
 
-    public AuthView WithUser(User user)
+    public AuthView WithUser(User user) =>
+        new(IsEnabled, Revision, Users.SetItem(user.Name.ToStringUtf8(), user), Roles, IntendedRoles);
+
+    public AuthView WithoutUser(string name) => new(IsEnabled, Revision, Users.Remove(name), Roles, IntendedRoles);
+
+    /// <param name="intended">See <see cref="IntendedRoles"/>. Null if the role has only the intended rights.</param>
+    public AuthView WithRole(Role role, Role? intended)
     {
-        var users = new SortedDictionary<string, User>(Users, StringComparer.Ordinal)
-        {
-            [user.Name.ToStringUtf8()] = user,
-        };
-        return new AuthView(IsEnabled, Revision, users, Roles);
+        string name = role.Name.ToStringUtf8();
+        ImmutableDictionary<string, Role> intendedRoles =
+            intended is null ? IntendedRoles.Remove(name) : IntendedRoles.SetItem(name, intended);
+        return new AuthView(IsEnabled, Revision, Users, Roles.SetItem(name, role), intendedRoles);
     }
 
-    public AuthView WithoutUser(string name)
-    {
-        var users = new SortedDictionary<string, User>(Users, StringComparer.Ordinal);
-        users.Remove(name);
-        return new AuthView(IsEnabled, Revision, users, Roles);
-    }
-
-    public AuthView WithRole(Role role)
-    {
-        var roles = new SortedDictionary<string, Role>(Roles, StringComparer.Ordinal)
-        {
-            [role.Name.ToStringUtf8()] = role,
-        };
-        return new AuthView(IsEnabled, Revision, Users, roles);
-    }
-
-    public AuthView WithoutRole(string name)
-    {
-        var roles = new SortedDictionary<string, Role>(Roles, StringComparer.Ordinal);
-        roles.Remove(name);
-        return new AuthView(IsEnabled, Revision, Users, roles);
-    }
+    public AuthView WithoutRole(string name) =>
+        new(IsEnabled, Revision, Users, Roles.Remove(name), IntendedRoles.Remove(name));
 }

@@ -7,26 +7,38 @@ namespace Kv.Store;
 internal sealed class UserAccess
 {
     /// <summary>No access; used for unknown users.</summary>
-    public static readonly UserAccess None = new(isRoot: false, new AuthPermissions([]));
+    public static readonly UserAccess None = new(isRoot: false, AuthPermissions.None, AuthPermissions.None);
 
-    private readonly AuthPermissions _permissions;
+    private static readonly UserAccess Root = new(isRoot: true, AuthPermissions.None, AuthPermissions.None);
 
-    private UserAccess(bool isRoot, AuthPermissions permissions)
+    private readonly AuthPermissions _stored;
+    private readonly AuthPermissions _intended;
+
+    private UserAccess(bool isRoot, AuthPermissions stored, AuthPermissions intended)
     {
         IsRoot = isRoot;
-        _permissions = permissions;
+        _stored = stored;
+        _intended = intended;
     }
 
     public bool IsRoot { get; }
 
-    public static UserAccess Of(User user, IReadOnlyDictionary<string, Role> roles)
+    /// <param name="intendedRoles">See <see cref="AuthView.IntendedRoles"/>.</param>
+    public static UserAccess Of(
+        User user, IReadOnlyDictionary<string, Role> roles, IReadOnlyDictionary<string, Role> intendedRoles)
     {
         if (user.Roles.Contains(AuthStore.Root))
-            return new UserAccess(isRoot: true, None._permissions);
-        IEnumerable<Role> held = user.Roles.Where(roles.ContainsKey).Select(name => roles[name]);
-        return new UserAccess(isRoot: false, new AuthPermissions(held));
+            return Root;
+        string[] held = [.. user.Roles.Where(roles.ContainsKey)];
+        var stored = new AuthPermissions(held.Select(name => roles[name]));
+        AuthPermissions intended = held.Any(intendedRoles.ContainsKey)
+            ? new AuthPermissions(held.Select(name => intendedRoles.GetValueOrDefault(name) ?? roles[name]))
+            : stored;
+        return new UserAccess(isRoot: false, stored, intended);
     }
 
-    public bool Covers(bool isWrite, ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd) =>
-        IsRoot || _permissions.Covers(isWrite, key, rangeEnd);
+    public AuthPermissions PermissionsFor(Caller caller) => caller.IsFromLog ? _stored : _intended;
+
+    public bool Covers(Caller caller, bool isWrite, ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd) =>
+        IsRoot || PermissionsFor(caller).Covers(isWrite, key, rangeEnd);
 }

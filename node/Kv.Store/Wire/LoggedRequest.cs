@@ -38,7 +38,7 @@ public readonly ref struct LoggedRequest
     public ulong Id { get; }
 
     /// <summary>Whether the ID also stands outside the header. kv-node so marks the requests that no client has
-    /// made: the expiry of a lease, and a compaction that frees space.</summary>
+    /// made: the expiry of a lease, and a compaction that frees space. See also <see cref="ArchivedRules"/>.</summary>
     public bool RepeatsId { get; }
 
     /// <summary>The user name in UTF-8; empty for an unauthenticated request.</summary>

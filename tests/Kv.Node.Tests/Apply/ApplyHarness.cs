@@ -56,9 +56,9 @@ internal sealed class ApplyHarness : IDisposable
         return error;
     }
 
-    public KvError ApplyEntry(byte[] entry, Reply reply)
+    public KvError ApplyEntry(byte[] entry, Reply reply, EntryRules rules = EntryRules.Etcd)
     {
-        KvError error = _applier.Apply(++Index, term: 3, entry, reply);
+        KvError error = _applier.Apply(++Index, term: 3, entry, reply, rules);
         Store.Backend.SetConsistentIndex(Index, term: 3);
         return error;
     }

@@ -70,7 +70,7 @@ public sealed class ReplayStore : IDisposable
     {
         ulong index = Index + 1;
         if (entry.Type == EntryType.Normal)
-            _ = _applier.Apply(index, entry.Term, entry.Data, reply: null);
+            _ = _applier.Apply(index, entry.Term, entry.Data, reply: null, ArchivedRules.Of(entry.Data));
         Parts.Backend.SetConsistentIndex(index, entry.Term);
         WorkWatch.Note(WorkUnit.ReplayedEntry);
         if (Parts.Kv.IsCompactionIdle)
