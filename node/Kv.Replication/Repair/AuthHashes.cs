@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using Authpb;
-using Google.Protobuf;
 using Kv.Files;
 using Kv.Store;
 
@@ -28,10 +27,9 @@ internal readonly record struct AuthHashes(uint Names, uint Rights)
         foreach (string name in auth.RoleNames)
         {
             Invariant.Require(auth.TryGetRole(name, out Role? role));
-            var ranges = RolePermissions.RightsByRange(role).ToDictionary(each => TextOf(each.Key), each => each.Value);
-            names = Append(names, name, ranges.Keys);
-            foreach (string range in ranges.Keys.Order(StringComparer.Ordinal))
-                rights = Append(rights, (long)ranges[range]);
+            var hashes = RoleHashes.Of(role);
+            names = hashes.AppendNamesTo(names);
+            rights = Append(rights, hashes.Rights);
         }
 
         return new AuthHashes(names, rights);
@@ -43,9 +41,6 @@ internal readonly record struct AuthHashes(uint Names, uint Rights)
         BinaryPrimitives.WriteInt64LittleEndian(bytes, number);
         return Crc32C.Append(hash, bytes);
     }
-
-    private static string TextOf((ByteString Key, ByteString End) range) =>
-        $"{range.Key.ToBase64()} {range.End.ToBase64()}";
 
     private static uint Append(uint hash, string name, IEnumerable<string> set)
     {

@@ -16,10 +16,14 @@ internal sealed class AuthGrpcService(
     RequestProposer log,
     LinearizableReads reads,
     AuthStore auth,
+    AuthRoom room,
     Authorizer authorizer,
     ResponseHeaders headers,
     UserLogins logins) : Auth.AuthBase
 {
+    // The length of a bcrypt hash in Base64.
+    private const int LoggedHashLength = 80;
+
     // A change of permissions is planned from the role as it is, so no other change may come in between.
     private readonly OneAtATime _changingPermissions = new();
 
@@ -77,6 +81,8 @@ internal sealed class AuthGrpcService(
         request.Password = "";
         if (request.Options is not { NoPassword: true })
             request.HashedPassword = await HashAsync(password, request.HashedPassword, context);
+        bool exists = auth.TryGetUser(request.Name, out _);
+        using AuthRoom.Reservation reserved = room.Reserve(exists ? 0 : AuthSizes.OfItem(request));
         var logged = new InternalRaftRequest { AuthUserAdd = request };
         return new AuthUserAddResponse { Header = await LogAsync(logged, caller) };
     }
@@ -117,6 +123,9 @@ internal sealed class AuthGrpcService(
         request.Password = "";
         if (password.Length > 0)
             request.HashedPassword = await HashForChangeAsync(request, password, context);
+
+        // A client may send any bytes as the hash.
+        using AuthRoom.Reservation reserved = room.Reserve(request.HashedPassword.Length - LoggedHashLength);
         var logged = new InternalRaftRequest { AuthUserChangePassword = request };
         return new AuthUserChangePasswordResponse { Header = await LogAsync(logged, caller) };
     }
@@ -124,8 +133,11 @@ internal sealed class AuthGrpcService(
     public override async Task<AuthUserGrantRoleResponse> UserGrantRole(
         AuthUserGrantRoleRequest request, ServerCallContext context)
     {
+        Caller caller = await RequireRootAsync(context);
+        bool isHeld = auth.TryGetUser(request.User, out User? user) && user.Roles.Contains(request.Role);
+        using AuthRoom.Reservation reserved = room.Reserve(isHeld ? 0 : AuthSizes.OfGrantedRole(request.Role));
         var logged = new InternalRaftRequest { AuthUserGrantRole = request };
-        return new AuthUserGrantRoleResponse { Header = await LogAsync(logged, context) };
+        return new AuthUserGrantRoleResponse { Header = await LogAsync(logged, caller) };
     }
 
     public override async Task<AuthUserRevokeRoleResponse> UserRevokeRole(
@@ -137,8 +149,11 @@ internal sealed class AuthGrpcService(
 
     public override async Task<AuthRoleAddResponse> RoleAdd(AuthRoleAddRequest request, ServerCallContext context)
     {
+        Caller caller = await RequireRootAsync(context);
+        bool exists = auth.TryGetRole(request.Name, out _);
+        using AuthRoom.Reservation reserved = room.Reserve(exists ? 0 : AuthSizes.OfItem(request));
         var logged = new InternalRaftRequest { AuthRoleAdd = request };
-        return new AuthRoleAddResponse { Header = await LogAsync(logged, context) };
+        return new AuthRoleAddResponse { Header = await LogAsync(logged, caller) };
     }
 
     public override async Task<AuthRoleGetResponse> RoleGet(AuthRoleGetRequest request, ServerCallContext context)
@@ -179,6 +194,7 @@ internal sealed class AuthGrpcService(
         Caller caller = await RequireRootAsync(context);
         using OneAtATime.Exit exit = await _changingPermissions.EnterAsync(context.CancellationToken);
         auth.TryGetRole(request.Name, out Role? role);
+        using AuthRoom.Reservation reserved = room.Reserve(GrowthOf(role, request.Perm));
         await LogStepsAsync(PermissionPlan.ForGrant(role, request), caller);
         return new AuthRoleGrantPermissionResponse { Header = headers.Now() };
     }
@@ -210,6 +226,13 @@ internal sealed class AuthGrpcService(
         bool isSame = await logins.Passwords.VerifyPasswordAsync(
             password, user.Password.ToStringUtf8(), context.CancellationToken);
         return isSame ? user.Password.ToBase64() : hash;
+    }
+
+    private static long GrowthOf(Role? role, Permission? granted)
+    {
+        if (role is null || granted is null)
+            return 0;
+        return role.KeyPermission.Any(held => held.HasRangeOf(granted)) ? 0 : AuthSizes.OfItem(granted);
     }
 
     // The root role has no stored permissions: it may do everything.

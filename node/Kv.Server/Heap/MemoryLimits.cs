@@ -46,10 +46,14 @@ internal static class MemoryLimits
     private const long UncommittedBytesMax = 1L << 30;
     private const long QueueBytesMax = 64 << 20;
 
+    private const int AuthPart = 16;
     private const int CallsLeast = 5000;
     private const int LargeRequestsMin = 16;
 
     public static long LeasesMax(long memoryBytes) => memoryBytes / BytesPerLease;
+
+    /// <summary>A member holds users and roles up to three times: parsed, encoded, and as intervals of keys.</summary>
+    public static long AuthBytesMax(long memoryBytes) => memoryBytes / AuthPart;
 
     public static CallLimits ToLimits(RequestLimits limits, long memoryBytes)
     {

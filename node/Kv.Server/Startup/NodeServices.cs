@@ -194,7 +194,7 @@ internal sealed class NodeServices : IDisposable
         server.Add(Kvoperator.MemberState.BindService(
             new MemberStateGrpcService(describer, Leadership.View.Rank, ClientConnections, _authorizer)));
         server.Add(Auth.BindService(new AuthGrpcService(
-            Proposals, Reads, store.Auth, _authorizer, _headers, _logins)));
+            Proposals, Reads, store.Auth, CreateAuthRoom(), _authorizer, _headers, _logins)));
         server.Add(V3lockpb.Lock.BindService(new LockGrpcService(server.Local, _authorizer)));
         server.Add(V3electionpb.Election.BindService(new ElectionGrpcService(server.Local, _authorizer)));
         server.Add(Kvoperator.LogFeed.BindService(Feed));
@@ -223,6 +223,13 @@ internal sealed class NodeServices : IDisposable
         HeapLimit.Follow(bytes => quota.LeasesMax = MemoryLimits.LeasesMax(bytes));
         NodeGauges.ConnectLimits(_diagnostics.Metrics.StoreLimits, _member.Store, quota, _hub);
         return quota;
+    }
+
+    private AuthRoom CreateAuthRoom()
+    {
+        var room = new AuthRoom(_member.Store.Auth) { Memory = Budget };
+        HeapLimit.Follow(bytes => room.BytesMax = MemoryLimits.AuthBytesMax(bytes));
+        return room;
     }
 
     private void AddKv(GrpcServer server)

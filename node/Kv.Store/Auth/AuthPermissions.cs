@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Authpb;
 
 namespace Kv.Store;
@@ -8,39 +9,32 @@ internal sealed class AuthPermissions
 {
     public static readonly AuthPermissions None = new([]);
 
-    private readonly List<KeyInterval> _read;
-    private readonly List<KeyInterval> _write;
+    // All users of a role share the keys of its intervals.
+    private static readonly ConditionalWeakTable<Role, KeyInterval[]> IntervalsByRole = [];
 
-    public AuthPermissions(IEnumerable<Role> roles)
+    private readonly KeyInterval[] _read;
+    private readonly KeyInterval[] _write;
+
+    public AuthPermissions(Role[] roles)
     {
-        var read = new List<KeyInterval>();
-        var write = new List<KeyInterval>();
-        foreach (Permission permission in roles.SelectMany(role => role.KeyPermission))
-        {
-            var interval = KeyInterval.Of(permission.Key.Span, permission.RangeEnd.Span);
-            KeyRights rights = RolePermissions.RightsOf(permission);
-            if (rights.HasFlag(KeyRights.Read))
-                read.Add(interval);
-            if (rights.HasFlag(KeyRights.Write))
-                write.Add(interval);
-        }
-
-        _read = KeyInterval.Merge(read);
-        _write = KeyInterval.Merge(write);
+        _read = KeyInterval.Merge(IntervalsOf(roles, KeyRights.Read));
+        _write = KeyInterval.Merge(IntervalsOf(roles, KeyRights.Write));
     }
+
+    public int IntervalCount => _read.Length + _write.Length;
 
     public bool Covers(bool isWrite, ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd)
     {
-        List<KeyInterval> intervals = isWrite ? _write : _read;
+        KeyInterval[] intervals = isWrite ? _write : _read;
 
         // The intervals are sorted and disjoint, so only the last one that starts at or before the key can contain the
         // range.
         int low = 0;
-        int high = intervals.Count;
+        int high = intervals.Length;
         while (low < high)
         {
             int middle = (low + high) / 2;
-            if (key.SequenceCompareTo(intervals[middle].Start) < 0)
+            if (key.SequenceCompareTo(intervals[middle].Start.Span) < 0)
                 high = middle;
             else
                 low = middle + 1;
@@ -48,4 +42,8 @@ internal sealed class AuthPermissions
 
         return low > 0 && intervals[low - 1].Contains(key, rangeEnd);
     }
+
+    private static IEnumerable<KeyInterval> IntervalsOf(Role[] roles, KeyRights right) => roles.SelectMany(role =>
+        IntervalsByRole.GetValue(role, static role => [.. role.KeyPermission.Select(KeyInterval.Of)])
+            .Where((_, index) => RolePermissions.RightsOf(role.KeyPermission[index]).HasFlag(right)));
 }

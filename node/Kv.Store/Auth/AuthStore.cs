@@ -26,12 +26,14 @@ public sealed class AuthStore
     // The revision since which each user is known to have its password. etcd's files do not record that.
     private readonly ConcurrentDictionary<string, ulong> _passwordSince = new(StringComparer.Ordinal);
     private volatile AuthView _view;
+    private long _bytes;
 
     /// <exception cref="Kv.Files.CorruptDataException">A row of the auth buckets is damaged.</exception>
     public AuthStore(Backend backend)
     {
         _backend = backend;
         _view = Load(backend);
+        _bytes = SizeOf(_view);
         foreach (string name in UserNames)
             _passwordSince[name] = Revision;
         if (!backend.TryGet(StoreBucket.Auth, RevisionKey, out _))
@@ -45,6 +47,9 @@ public sealed class AuthStore
 
     /// <summary>The auth revision. It starts at 1 and increases with every change.</summary>
     public ulong Revision => _view.Revision;
+
+    /// <summary>The size of all users and roles; see <see cref="AuthSizes"/>.</summary>
+    public long Bytes => Volatile.Read(ref _bytes);
 
     /// <summary>The user names, sorted.</summary>
     public IEnumerable<string> UserNames => _view.Users.Keys;
@@ -156,9 +161,10 @@ public sealed class AuthStore
     {
         if (IsEnabled && name == Root)
             return KvError.InvalidAuthManagement;
-        if (!TryGetUser(name, out _))
+        if (!TryGetUser(name, out User? user))
             return KvError.UserNotFound;
 
+        Grow(-AuthSizes.Of(user));
         tokens.Drop(name);
         _passwordSince.TryRemove(name, out _);
         _backend.Delete(StoreBucket.AuthUsers, Encoding.UTF8.GetBytes(name));
@@ -233,9 +239,10 @@ public sealed class AuthStore
     {
         if (IsEnabled && name == Root)
             return KvError.InvalidAuthManagement;
-        if (!TryGetRole(name, out _))
+        if (!TryGetRole(name, out Role? role))
             return KvError.RoleNotFound;
 
+        Grow(-AuthSizes.Of(role));
         _backend.Delete(StoreBucket.AuthRoles, Encoding.UTF8.GetBytes(name));
         _view = _view.WithoutRole(name);
         foreach (User user in _view.Users.Values.Where(user => user.Roles.Contains(name)).ToList())
@@ -299,8 +306,12 @@ public sealed class AuthStore
         foreach (string name in next.Users.Keys)
             _passwordSince.TryAdd(name, next.Revision);
         _view = next;
+        Volatile.Write(ref _bytes, SizeOf(next));
         OnChanged?.Invoke();
     }
+
+    private static long SizeOf(AuthView view) =>
+        view.Users.Values.Sum(AuthSizes.Of) + view.Roles.Values.Sum(AuthSizes.Of);
 
     private static bool HaveSameRights(Role left, Role right) =>
         RolePermissions.RightsByRange(left).ToHashSet().SetEquals(RolePermissions.RightsByRange(right));
@@ -357,14 +368,18 @@ public sealed class AuthStore
         ? BinaryPrimitives.ReadUInt64BigEndian(value)
         : throw from.Damage(StoreBucket.Auth, RevisionKey, $"expected an 8-byte number, found {value.Length} bytes");
 
+    private void Grow(long bytes) => Interlocked.Add(ref _bytes, bytes);
+
     private void Store(User user)
     {
+        Grow(AuthSizes.Of(user) - AuthSizes.Of(_view.Users.GetValueOrDefault(user.Name.ToStringUtf8())));
         _backend.Put(StoreBucket.AuthUsers, user.Name.Span, user.ToByteArray());
         _view = _view.WithUser(user);
     }
 
     private void Store(Role role, Role? intended)
     {
+        Grow(AuthSizes.Of(role) - AuthSizes.Of(_view.Roles.GetValueOrDefault(role.Name.ToStringUtf8())));
         _backend.Put(StoreBucket.AuthRoles, role.Name.Span, role.ToByteArray());
         _view = _view.WithRole(role, intended is null || HaveSameRights(role, intended) ? null : intended);
     }

@@ -17,7 +17,11 @@ internal sealed class AuthView(
     // Names up to this length are decoded on the stack. Longer ones allocate a string.
     private const int ShortNameBytes = 256;
 
+    // Each user of a role has its own list of the role's intervals. These take 8 MB.
+    private const int CachedIntervalsMax = 500_000;
+
     private readonly ConcurrentDictionary<string, UserAccess> _access = new(StringComparer.Ordinal);
+    private long _cachedIntervalCount;
 
     public bool IsEnabled { get; } = isEnabled;
 
@@ -38,9 +42,17 @@ internal sealed class AuthView(
     {
         if (_access.TryGetValue(userName, out UserAccess? known))
             return known;
-        return Users.TryGetValue(userName, out User? user)
-            ? _access.GetOrAdd(userName, UserAccess.Of(user, Roles, IntendedRoles))
-            : UserAccess.None;
+        if (!Users.TryGetValue(userName, out User? user))
+            return UserAccess.None;
+
+        var access = UserAccess.Of(user, Roles, IntendedRoles);
+        if (Interlocked.Add(ref _cachedIntervalCount, access.IntervalCount) > CachedIntervalsMax)
+        {
+            _access.Clear();
+            Volatile.Write(ref _cachedIntervalCount, access.IntervalCount);
+        }
+
+        return _access.GetOrAdd(userName, access);
     }
 
     /// <summary>Decodes a UTF-8 user name, reusing the cached string if there is one.</summary>

@@ -23,6 +23,8 @@ internal sealed class UserAccess
 
     public bool IsRoot { get; }
 
+    public int IntervalCount => _stored.IntervalCount + (_intended == _stored ? 0 : _intended.IntervalCount);
+
     /// <param name="intendedRoles">See <see cref="AuthView.IntendedRoles"/>.</param>
     public static UserAccess Of(
         User user, IReadOnlyDictionary<string, Role> roles, IReadOnlyDictionary<string, Role> intendedRoles)
@@ -30,9 +32,9 @@ internal sealed class UserAccess
         if (user.Roles.Contains(AuthStore.Root))
             return Root;
         string[] held = [.. user.Roles.Where(roles.ContainsKey)];
-        var stored = new AuthPermissions(held.Select(name => roles[name]));
+        var stored = new AuthPermissions([.. held.Select(name => roles[name])]);
         AuthPermissions intended = held.Any(intendedRoles.ContainsKey)
-            ? new AuthPermissions(held.Select(name => intendedRoles.GetValueOrDefault(name) ?? roles[name]))
+            ? new AuthPermissions([.. held.Select(name => intendedRoles.GetValueOrDefault(name) ?? roles[name])])
             : stored;
         return new UserAccess(isRoot: false, stored, intended);
     }

@@ -102,8 +102,9 @@ internal sealed class CallServer : IAsyncDisposable
         var leases =
             new LeaseGrpcService(store.Leases, ExpiryTracker, ttlHandler, log, quota, Reads, authorizer, headers);
         leases.AddTo(_server);
+        AuthRoom = new AuthRoom(store.Auth) { Memory = budget };
         _server.Add(Auth.BindService(new AuthGrpcService(
-            log, Reads, store.Auth, authorizer, headers, new UserLogins(_tokens, _passwords))));
+            log, Reads, store.Auth, AuthRoom, authorizer, headers, new UserLogins(_tokens, _passwords))));
         _quota = new QuotaMonitor(
             store, quotaBytes, new ApplyObserver(_metrics, store, Eventually.Deadline, diagnostics.Log));
         _watching = _quota.RunAsync(quota, _stop.Token);
@@ -118,6 +119,8 @@ internal sealed class CallServer : IAsyncDisposable
     public ApplyHarness World { get; } = new();
 
     public LinearizableReads Reads { get; }
+
+    public AuthRoom AuthRoom { get; }
 
     /// <summary>The lease clock, already promoted to leader.</summary>
     public LeaseExpiryTracker ExpiryTracker { get; }
