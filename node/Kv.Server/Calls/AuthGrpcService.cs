@@ -79,6 +79,7 @@ internal sealed class AuthGrpcService(
         Caller caller = await RequireRootAsync(context);
         string password = request.Password;
         request.Password = "";
+        RefuseLongName(request.Name);
         if (request.Options is not { NoPassword: true })
             request.HashedPassword = await HashAsync(password, request.HashedPassword, context);
         bool exists = auth.TryGetUser(request.Name, out _);
@@ -102,7 +103,7 @@ internal sealed class AuthGrpcService(
     {
         await reads.ConfirmAsync();
         authorizer.RequireRootAfterCatchUp(context);
-        return new AuthUserListResponse { Header = headers.Now(), Users = { auth.UserNames } };
+        return new AuthUserListResponse { Header = headers.Now(), Users = { NameOrder.Sort(auth.UserNames) } };
     }
 
     public override async Task<AuthUserDeleteResponse> UserDelete(
@@ -123,6 +124,8 @@ internal sealed class AuthGrpcService(
         request.Password = "";
         if (password.Length > 0)
             request.HashedPassword = await HashForChangeAsync(request, password, context);
+        else
+            request.HashedPassword = ToPlainBase64(request);
 
         // A client may send any bytes as the hash.
         using AuthRoom.Reservation reserved = room.Reserve(request.HashedPassword.Length - LoggedHashLength);
@@ -150,6 +153,7 @@ internal sealed class AuthGrpcService(
     public override async Task<AuthRoleAddResponse> RoleAdd(AuthRoleAddRequest request, ServerCallContext context)
     {
         Caller caller = await RequireRootAsync(context);
+        RefuseLongName(request.Name);
         bool exists = auth.TryGetRole(request.Name, out _);
         using AuthRoom.Reservation reserved = room.Reserve(exists ? 0 : AuthSizes.OfItem(request));
         var logged = new InternalRaftRequest { AuthRoleAdd = request };
@@ -178,7 +182,7 @@ internal sealed class AuthGrpcService(
     {
         await reads.ConfirmAsync();
         authorizer.RequireRootAfterCatchUp(context);
-        return new AuthRoleListResponse { Header = headers.Now(), Roles = { auth.RoleNames } };
+        return new AuthRoleListResponse { Header = headers.Now(), Roles = { NameOrder.Sort(auth.RoleNames) } };
     }
 
     public override async Task<AuthRoleDeleteResponse> RoleDelete(
@@ -226,6 +230,25 @@ internal sealed class AuthGrpcService(
         bool isSame = await logins.Passwords.VerifyPasswordAsync(
             password, user.Password.ToStringUtf8(), context.CancellationToken);
         return isSame ? user.Password.ToBase64() : hash;
+    }
+
+    /// <summary>etcd and earlier releases disagree about some malformed hashes, so none may reach the log. The caller
+    /// gets the answer that etcd would give.</summary>
+    private string ToPlainBase64(AuthUserChangePasswordRequest request)
+    {
+        if (LoggedPassword.TryDecode(request.HashedPassword, out byte[] hash))
+            return Convert.ToBase64String(hash);
+        if (!auth.TryGetUser(request.Name, out User? user))
+            throw GrpcErrors.ToException(KvError.UserNotFound);
+        return user.Options is { NoPassword: true }
+            ? ""
+            : throw GrpcErrors.ToException(KvError.PasswordGivenForNoPasswordUser);
+    }
+
+    private static void RefuseLongName(string name)
+    {
+        if (AuthStore.IsTooLong(name))
+            throw GrpcErrors.ToException(KvError.RequestTooLarge);
     }
 
     private static long GrowthOf(Role? role, Permission? granted)

@@ -74,6 +74,13 @@ internal sealed class KvWriteHandler(
             return reads.TxnAsync(body, call, reply); // identifies the caller again, after the read index
         if (unknown != KvError.None)
             return RefuseAsync(unknown);
+        if (EmptyRangeEnds.AreIn(kind, body.Span))
+        {
+            if (EmptyRangeEnds.Remove(kind, body.Span) is not { } plain)
+                return RefuseAsync(KvError.Malformed);
+            entry = Encode(kind, new ReadOnlySequence<byte>(plain), caller);
+            body = BodyOf(entry);
+        }
 
         // Permissions come first: a quota's refusal tells whether a key exists, and admission reserves memory.
         if (authorizer.CheckWrite(caller, FieldOf(kind), body.Span) != KvError.None)

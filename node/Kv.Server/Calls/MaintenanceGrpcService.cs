@@ -33,8 +33,10 @@ internal sealed class MaintenanceGrpcService(
 
     public override async Task<AlarmResponse> Alarm(AlarmRequest request, ServerCallContext context)
     {
-        // An unknown action crashes an etcd 3.7.1 member; see docs/concepts/compatibility.md.
-        if (!Enum.IsDefined(request.Action))
+        // An unknown action crashes an etcd 3.7.1 member, and raising an unknown alarm crashes one of 3.5; see
+        // docs/concepts/compatibility.md.
+        bool isRaising = request.Action == AlarmRequest.Types.AlarmAction.Activate;
+        if (!Enum.IsDefined(request.Action) || (isRaising && !Enum.IsDefined(request.Alarm)))
             throw GrpcErrors.ToException(KvError.UnknownAlarmAction);
         bool isReading = request.Action == AlarmRequest.Types.AlarmAction.Get;
         Caller caller = isReading ? authorizer.RequireUser(context) : await authorizer.RequireRootAsync(context);

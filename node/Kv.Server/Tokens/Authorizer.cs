@@ -246,7 +246,7 @@ internal sealed class Authorizer(
     /// <summary>Makes the checks that applying the write will repeat.</summary>
     public KvError CheckWrite(Caller caller, int field, ReadOnlySpan<byte> request)
     {
-        KvError error = IsAuthDisabled ? KvError.None : PermissionChecks.Check(store, caller, field, request);
+        KvError error = IsAuthDisabled ? KvError.None : PermissionChecks.CheckProposal(store, caller, field, request);
         return error == KvError.None ? store.Alarms.WriteRefusal : error;
     }
 

@@ -27,6 +27,7 @@ public static class ArchivedRules
         return lacksMark ? EntryRules.Release10 : EntryRules.Etcd;
     }
 
-    private static bool DependsOnRules(ReadOnlySpan<byte> entry) =>
-        LoggedRequest.FieldOf(entry) is InternalRaftRequest.AuthRoleGrantPermissionFieldNumber;
+    private static bool DependsOnRules(ReadOnlySpan<byte> entry) => LoggedRequest.FieldOf(entry)
+        is InternalRaftRequest.AuthRoleGrantPermissionFieldNumber
+        or InternalRaftRequest.AuthUserChangePasswordFieldNumber;
 }

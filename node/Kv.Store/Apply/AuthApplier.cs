@@ -1,4 +1,5 @@
 using System.Globalization;
+using Authpb;
 using Etcdserverpb;
 using Google.Protobuf;
 
@@ -20,18 +21,18 @@ internal sealed class AuthApplier(AuthStore auth, ITokens tokens)
         else if (request.AuthDisable is not null)
             Disable();
         else
-            return TryApplyUser(place, request, ref error) || TryApplyRole(request, rules, ref error);
+            return TryApplyUser(place, request, rules, ref error) || TryApplyRole(request, rules, ref error);
         return true;
     }
 
-    private bool TryApplyUser(in GlobalEntryId place, InternalRaftRequest request, ref KvError error)
+    private bool TryApplyUser(in GlobalEntryId place, InternalRaftRequest request, EntryRules rules, ref KvError error)
     {
         if (request.AuthUserAdd is { } add)
             error = AddUser(place, add);
         else if (request.AuthUserDelete is { } delete)
             error = auth.DeleteUser(delete.Name, tokens);
         else if (request.AuthUserChangePassword is { } change)
-            error = ChangePassword(place, change);
+            error = rules == EntryRules.Etcd ? ChangePassword(place, change) : ChangePasswordAsRelease10(place, change);
         else if (request.AuthUserGrantRole is { } grant)
             error = auth.GrantRole(grant.User, grant.Role);
         else if (request.AuthUserRevokeRole is { } revoke)
@@ -66,17 +67,33 @@ internal sealed class AuthApplier(AuthStore auth, ITokens tokens)
             : KvError.PasswordGivenForNoPasswordUser;
     }
 
-    private KvError ChangePassword(in GlobalEntryId place, AuthUserChangePasswordRequest request) =>
-        LoggedPassword.TryGetHash(request.HashedPassword, request.Password, place, out byte[] hash)
+    // For a user without a password, the change counts whatever its hash is, and raises the auth revision.
+    private KvError ChangePassword(in GlobalEntryId place, AuthUserChangePasswordRequest request)
+    {
+        if (!auth.TryGetUser(request.Name, out User? user))
+            return KvError.UserNotFound;
+        if (user.Options is { NoPassword: true })
+            return auth.ChangePassword(request.Name, passwordHash: default, tokens);
+        return LoggedPassword.TryGetHash(request.HashedPassword, request.Password, place, out byte[] hash)
             ? auth.ChangePassword(request.Name, hash, tokens)
             : KvError.PasswordGivenForNoPasswordUser;
+    }
+
+    // Those releases refuse an invalid hash for every user, but allow spaces and tabs in a hash.
+    private KvError ChangePasswordAsRelease10(in GlobalEntryId place, AuthUserChangePasswordRequest request)
+    {
+        request.HashedPassword = request.HashedPassword.Replace(' ', '\n').Replace('\t', '\n');
+        return LoggedPassword.TryDecode(request.HashedPassword, out _)
+            ? ChangePassword(place, request)
+            : KvError.PasswordGivenForNoPasswordUser;
+    }
 
     private KvError Authenticate(ulong index, InternalAuthenticateRequest request, out IMessage? answer)
     {
         answer = null;
         if (!auth.IsEnabled)
             return KvError.AuthNotEnabled;
-        if (!auth.TryGetUser(request.Name, out _))
+        if (!auth.TryGetUser(request.Name, out User? user) || user.Options is { NoPassword: true })
             return KvError.AuthFailed;
 
         // A member that uses JWTs logs no simple token. A token without the random part would be guessable, so create

@@ -1,5 +1,5 @@
+using System.Buffers;
 using System.Buffers.Binary;
-using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
 
@@ -12,8 +12,12 @@ public static class LoggedPassword
 {
     private const int Cost = 10; // etcd's default for --bcrypt-cost
     private const int SaltBytes = 16;
+    private const int GroupLength = 4;
+    private const int PaddingMax = 2;
     private const string Base64Alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     private const string BcryptAlphabet = "./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
+
+    private static readonly SearchValues<char> Base64Digits = SearchValues.Create(Base64Alphabet);
 
     /// <summary>Gets the hash to store for a user. Returns false if the logged hash is not valid base64.</summary>
     public static bool TryGetHash(
@@ -25,10 +29,24 @@ public static class LoggedPassword
             return true;
         }
 
-        hash = new byte[Base64.GetMaxDecodedFromUtf8Length(hashed.Length)];
-        bool isHash = Convert.TryFromBase64String(hashed, hash, out int length);
-        hash = hash[..length];
-        return isHash;
+        return TryDecode(hashed, out hash);
+    }
+
+    /// <summary>Decodes base64 as etcd does. Unlike .NET, it refuses spaces and tabs, and ignores the spare bits of the
+    /// last character.</summary>
+    public static bool TryDecode(string hashed, out byte[] hash)
+    {
+        hash = [];
+        char[] text = [.. hashed.Where(static letter => letter is not ('\r' or '\n'))];
+        ReadOnlySpan<char> digits = text.AsSpan().TrimEnd('=');
+        int padding = text.Length - digits.Length;
+        if (text.Length % GroupLength != 0 || padding > PaddingMax || digits.ContainsAnyExcept(Base64Digits))
+            return false;
+
+        // A zero digit in place of each padding character puts the spare bits into a byte that is then dropped.
+        text.AsSpan(digits.Length).Fill(Base64Alphabet[0]);
+        hash = Convert.FromBase64CharArray(text, 0, text.Length)[..^padding];
+        return true;
     }
 
     /// <summary>Hashes a password in the same way on every member.</summary>

@@ -10,19 +10,17 @@ public static class PermissionChecks
 
     public static KvError Check(StoreParts parts, in LoggedRequest request)
     {
-        var caller = new Caller(parts.Auth.NameOf(request.UserName), request.AuthRevision) { IsFromLog = true };
-        return Check(parts, caller, request.Field, request.Body);
+        var caller = new Caller(parts.Auth.NameOf(request.UserName), request.AuthRevision);
+        return Check(parts, caller with { Purpose = CheckPurpose.Entry }, request.Field, request.Body);
     }
 
+    /// <summary>Checks a write before it is proposed.</summary>
     /// <param name="field">The request's field in a log entry.</param>
-    public static KvError Check(StoreParts parts, Caller caller, int field, ReadOnlySpan<byte> request) => field switch
+    public static KvError CheckProposal(StoreParts parts, Caller caller, int field, ReadOnlySpan<byte> request)
     {
-        LoggedRequest.PutField => Put(parts, caller, request),
-        LoggedRequest.DeleteRangeField => DeleteRange(parts, caller, request),
-        LoggedRequest.TxnField => Txn(parts, caller, request),
-        LeaseRevokeField => Lease(parts, caller, LeaseOf(request)),
-        _ => KvError.None,
-    };
+        CheckPurpose purpose = field == LoggedRequest.TxnField ? CheckPurpose.TxnProposal : CheckPurpose.Call;
+        return Check(parts, caller with { Purpose = purpose }, field, request);
+    }
 
     public static KvError Txn(StoreParts parts, Caller caller, ReadOnlySpan<byte> request)
     {
@@ -50,6 +48,15 @@ public static class PermissionChecks
                 (key, end) => parts.Auth.CheckRange(caller, isWrite: true, key, end),
                 parts.Auth.PermissionsOf(caller));
     }
+
+    private static KvError Check(StoreParts parts, Caller caller, int field, ReadOnlySpan<byte> request) => field switch
+    {
+        LoggedRequest.PutField => Put(parts, caller, request),
+        LoggedRequest.DeleteRangeField => DeleteRange(parts, caller, request),
+        LoggedRequest.TxnField => Txn(parts, caller, request),
+        LeaseRevokeField => Lease(parts, caller, LeaseOf(request)),
+        _ => KvError.None,
+    };
 
     private static KvError Put(StoreParts parts, Caller caller, ReadOnlySpan<byte> request)
     {

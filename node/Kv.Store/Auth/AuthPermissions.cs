@@ -12,11 +12,13 @@ internal sealed class AuthPermissions
     // All users of a role share the keys of its intervals.
     private static readonly ConditionalWeakTable<Role, KeyInterval[]> IntervalsByRole = [];
 
+    private readonly Role[] _roles;
     private readonly KeyInterval[] _read;
     private readonly KeyInterval[] _write;
 
     public AuthPermissions(Role[] roles)
     {
+        _roles = roles;
         _read = KeyInterval.Merge(IntervalsOf(roles, KeyRights.Read));
         _write = KeyInterval.Merge(IntervalsOf(roles, KeyRights.Write));
     }
@@ -41,6 +43,21 @@ internal sealed class AuthPermissions
         }
 
         return low > 0 && intervals[low - 1].Contains(key, rangeEnd);
+    }
+
+    /// <summary>Whether etcd may refuse a range whose end is below its key, even with the right to that key. If a whole
+    /// permission lies between the end and the key, etcd's search can stop there, depending on the shape of its tree.
+    /// </summary>
+    public bool MayEtcdRefuse(bool isWrite, ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd)
+    {
+        foreach (KeyInterval held in IntervalsOf(_roles, isWrite ? KeyRights.Write : KeyRights.Read))
+        {
+            bool endsBeforeKey = held.End is { } end && end.Span.SequenceCompareTo(key) <= 0;
+            if (endsBeforeKey && held.Start.Span.SequenceCompareTo(rangeEnd) >= 0)
+                return true;
+        }
+
+        return false;
     }
 
     private static IEnumerable<KeyInterval> IntervalsOf(Role[] roles, KeyRights right) => roles.SelectMany(role =>

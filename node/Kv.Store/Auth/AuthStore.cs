@@ -57,6 +57,10 @@ public sealed class AuthStore
     /// <summary>The role names, sorted.</summary>
     public IEnumerable<string> RoleNames => _view.Roles.Keys;
 
+    /// <summary>Whether the name of a user or role does not fit into the database file. It must then be kept out of the
+    /// log.</summary>
+    public static bool IsTooLong(string name) => Encoding.UTF8.GetByteCount(name) > NameBytesMax;
+
     /// <summary>Decodes a UTF-8 user name, using a cached string if the user is known.</summary>
     public string NameOf(ReadOnlySpan<byte> userName) => userName.IsEmpty ? "" : _view.NameOf(userName);
 
@@ -143,7 +147,7 @@ public sealed class AuthStore
             return KvError.UserEmpty;
         if (TryGetUser(name, out _))
             return KvError.UserAlreadyExists;
-        if (Encoding.UTF8.GetByteCount(name) > NameBytesMax)
+        if (IsTooLong(name))
             return KvError.RequestTooLarge;
 
         // Missing options are stored as an empty message, as in etcd, because Maintenance.Hash covers them.
@@ -226,7 +230,7 @@ public sealed class AuthStore
             return KvError.RoleEmpty;
         if (TryGetRole(name, out _))
             return KvError.RoleAlreadyExists;
-        if (Encoding.UTF8.GetByteCount(name) > NameBytesMax)
+        if (IsTooLong(name))
             return KvError.RequestTooLarge;
 
         Store(new Role { Name = ByteString.CopyFromUtf8(name) }, intended: null);
@@ -320,7 +324,7 @@ public sealed class AuthStore
     {
         User changed = user.Clone();
         changed.Roles.Clear();
-        changed.Roles.AddRange(roles.Order(StringComparer.Ordinal));
+        changed.Roles.AddRange(NameOrder.Sort(roles));
         return changed;
     }
 

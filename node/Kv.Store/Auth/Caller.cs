@@ -17,9 +17,7 @@ public readonly record struct Caller
 
     public ulong AuthRevision { get; }
 
-    /// <summary>Whether the caller is that of an entry that is being applied. Every member must then find the same
-    /// rights, so <see cref="AuthView.IntendedRoles"/> do not count.</summary>
-    internal bool IsFromLog { get; init; }
+    internal CheckPurpose Purpose { get; init; }
 
     /// <summary>Whether there is neither token nor certificate.</summary>
     public bool IsAnonymous => AuthRevision == 0;

@@ -39,8 +39,19 @@ internal sealed class UserAccess
         return new UserAccess(isRoot: false, stored, intended);
     }
 
-    public AuthPermissions PermissionsFor(Caller caller) => caller.IsFromLog ? _stored : _intended;
+    public AuthPermissions PermissionsFor(Caller caller) => caller.Purpose == CheckPurpose.Entry ? _stored : _intended;
 
-    public bool Covers(Caller caller, bool isWrite, ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd) =>
-        IsRoot || PermissionsFor(caller).Covers(isWrite, key, rangeEnd);
+    public bool Covers(Caller caller, bool isWrite, ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd)
+    {
+        if (IsRoot)
+            return true;
+        if (caller.Purpose == CheckPurpose.Entry || KeyInterval.IsValid(key, rangeEnd))
+            return PermissionsFor(caller).Covers(isWrite, key, rangeEnd);
+
+        // The range is empty, because its end is not above its key. As in etcd, a call needs the right to that key. An
+        // entry does not, because an earlier release may have acknowledged it without that right.
+        if (caller.Purpose == CheckPurpose.TxnProposal && _stored.MayEtcdRefuse(isWrite, key, rangeEnd))
+            return false;
+        return _intended.Covers(isWrite, key, rangeEnd: default);
+    }
 }

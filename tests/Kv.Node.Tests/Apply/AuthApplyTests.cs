@@ -1,5 +1,6 @@
 using Authpb;
 using Etcdserverpb;
+using Google.Protobuf;
 using Kv.Store;
 
 namespace Kv.Node.Tests.Apply;
@@ -74,6 +75,30 @@ public sealed class AuthApplyTests : IDisposable
         Assert.Equal("hash", PasswordOf("c"));
         Assert.Equal(KvError.None, Change("b", Convert.ToBase64String("hash"u8)));
         Assert.Equal("", PasswordOf("b")); // a user without a password does not get one
+    }
+
+    /// <summary>Whether the change counts decides the auth revision, and so which later writes are too old.</summary>
+    [Theory]
+    [InlineData(false, "aGFzaA==", true, true)]
+    [InlineData(false, "aGFzaB==", true, true)]
+    [InlineData(false, "aGFz\r\naA=\n=", true, true)]
+    [InlineData(false, "aGFz aA==", false, true)]
+    [InlineData(false, "aGFzaA", false, false)]
+    [InlineData(false, "aA==aA==", false, false)]
+    [InlineData(false, "a===", false, false)]
+    [InlineData(true, "!", true, false)]
+    public void An_odd_hash_is_judged_as_in_etcd_unless_an_earlier_release_has_archived_it(
+        bool hasNoPassword, string hashed, bool countsInEtcd, bool countsInRelease10)
+    {
+        Add("a", hashed: "", new UserAddOptions { NoPassword = hasNoPassword });
+        var change = new AuthUserChangePasswordRequest { Name = "a", HashedPassword = hashed };
+        byte[] entry = new InternalRaftRequest { AuthUserChangePassword = change }.ToByteArray();
+
+        Assert.Equal(countsInEtcd, Counts(ArchivedRules.Mark(entry).ToArray()));
+        Assert.Equal(countsInRelease10, Counts(entry));
+
+        bool Counts(byte[] archived) =>
+            _world.ApplyEntry(archived, new Reply(), ArchivedRules.Of(archived)) == KvError.None;
     }
 
     /// <summary>A name that is too long for the page file would crash the commit lane on every member.</summary>

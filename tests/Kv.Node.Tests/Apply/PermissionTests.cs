@@ -1,5 +1,6 @@
 using Authpb;
 using Etcdserverpb;
+using Google.Protobuf;
 using Kv.Node.Tests.Store;
 using Kv.Store;
 using Kind = Authpb.Permission.Types.Type;
@@ -67,6 +68,22 @@ public sealed class PermissionTests : IDisposable
     };
 
     public void Dispose() => _world.Dispose();
+
+    /// <summary>etcd refuses the first transaction, and may refuse the second. An earlier release acknowledges both.
+    /// </summary>
+    [Theory]
+    [InlineData("x", "x")]
+    [InlineData("w", "a")]
+    public void A_transaction_with_an_empty_range_can_be_refused_before_the_log_but_not_after_it(string key, string end)
+    {
+        TxnRequest txn = Some.Txn([Some.Op(Some.Delete(key, end)), Some.Op(Some.Put("b"))]);
+        var caller = new Caller("u", _world.Store.Auth.Revision);
+
+        KvError early = PermissionChecks.CheckProposal(_world.Store, caller, LoggedRequest.TxnField, txn.ToByteArray());
+
+        Assert.Equal(KvError.PermissionDenied, early);
+        Assert.Equal(KvError.None, _world.Apply(new() { Txn = txn }, "u"));
+    }
 
     [Theory]
     [MemberData(nameof(Requests))]
