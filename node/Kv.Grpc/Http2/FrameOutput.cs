@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.IO.Pipelines;
 
 namespace Kv.Grpc.Http2;
@@ -45,6 +46,32 @@ internal sealed class FrameOutput
             _room = _transport!.GetMemory();
         }
     }
+
+    /// <summary>Writes the next bytes of a reader.</summary>
+    public void Write(ref SequenceReader<byte> reader, int bytes)
+    {
+        while (bytes > 0)
+        {
+            int count = Math.Min(bytes, reader.UnreadSpan.Length);
+            Invariant.Require(count > 0);
+            Write(reader.UnreadSpan[..count]);
+            reader.Advance(count);
+            bytes -= count;
+        }
+    }
+
+    /// <summary>Writes the header for one part of a DATA frame, so that the part becomes a frame of its own. Flow
+    /// control counts only the payload, so nghttp2 need not know of that, which saves its cost for each frame.
+    /// <code>
+    ///   | length (3) | type (1) | flags (1) | stream (4) |
+    /// </code></summary>
+    /// <param name="whole">The header of the whole frame.</param>
+    /// <param name="isLast">Whether this is the last part. Only that one may end the stream.</param>
+    public void WriteDataHead(ReadOnlySpan<byte> whole, int payloadBytes, bool isLast) => Write(
+    [
+        (byte)(payloadBytes >> 16), unchecked((byte)(payloadBytes >> 8)), unchecked((byte)payloadBytes),
+        whole[3], isLast ? whole[4] : (byte)0, whole[5], whole[6], whole[7], whole[8],
+    ]);
 
     /// <summary>Commits the written bytes to the transport. The caller must then flush it.</summary>
     public void End()

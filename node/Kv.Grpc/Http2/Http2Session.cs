@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Runtime.InteropServices;
+using Kv.Grpc.Wire;
 using Microsoft.AspNetCore.Http;
 
 namespace Kv.Grpc.Http2;
@@ -32,6 +33,7 @@ internal sealed unsafe class Http2Session : IDisposable
     private readonly IdleStreams _idle;
     private readonly Stack<int> _freeSlots = new();
     private readonly List<int> _unread = [];
+    private readonly List<int> _bodyFrames = [];
     private readonly FrameOutput _output = new();
     private readonly SendTurns _turns = new();
     private readonly StallCheck _stalls;
@@ -43,7 +45,8 @@ internal sealed unsafe class Http2Session : IDisposable
     private Http2Stream? _current;
     private bool _areHeadersRead;
 
-    private ReadOnlySequence<byte> _body;
+    /// <summary>The number of body bytes that <see cref="OnSendBody"/> writes next.</summary>
+    private int _bodyBytes;
 
     /// <summary>Flow-control credit not yet returned to the connection's window, in bytes.</summary>
     private int _owed;
@@ -304,23 +307,27 @@ internal sealed unsafe class Http2Session : IDisposable
         Http2Stream stream = _streams[slot]!;
         PulledBytes? pulled = stream.Response.Pulled;
         int bytesMax = Math.Min(frame.Length, _output.FrameBytesMax);
-        if (!stream.Response.TryRead(out ReadOnlySequence<byte> body, out bool isLast))
+        if (!stream.Response.TryRead(out long readyBytes, out bool isLast))
         {
             int copied = _turns.Pull(stream, pulled, frame[..bytesMax]);
             if (copied > 0)
+            {
+                stream.Response.CountInMessage(copied);
                 OnProgress(stream);
+            }
+
             return copied;
         }
 
         // A failed handler resets the stream and then completes its body. The client must not see a normal end.
         if (isLast && stream.IsReset)
         {
-            stream.Response.OnSent(body.Start, 0);
+            stream.Response.SendNothing();
             return Nghttp2.Deferred;
         }
 
-        int count = (int)Math.Min(body.Length, bytesMax);
-        if (isLast && count == body.Length)
+        int count = stream.Response.Divide((int)Math.Min(readyBytes, bytesMax), _bodyFrames);
+        if (isLast && count == readyBytes)
         {
             flags |= Nghttp2.DataEnds;
             if (stream.TrailerList.Count > 0)
@@ -333,26 +340,24 @@ internal sealed unsafe class Http2Session : IDisposable
             StopRequest(stream);
         }
 
-        _body = body.Slice(0, count);
+        _bodyBytes = count;
         if (count == 0)
-            stream.Response.OnSent(body.End, 0);
+            stream.Response.SendNothing();
         else
             flags |= Nghttp2.DataIsSentByUs;
         return count;
     }
 
-    /// <summary>Writes a DATA frame directly from the stream's buffer.</summary>
+    /// <summary>Writes directly from the stream's buffer. What nghttp2 takes for one DATA frame becomes a frame for
+    /// each gRPC message.</summary>
     public int OnSendBody(int slot, ReadOnlySpan<byte> head)
     {
         if (_output.IsFull)
             return Nghttp2.WouldBlock;
-        _output.Write(head);
-        foreach (ReadOnlyMemory<byte> segment in _body)
-            _output.Write(segment.Span);
         Http2Stream stream = _streams[slot]!;
         OnProgress(stream);
-        _turns.OnBufferedSent(_body.Length);
-        stream.Response.OnSent(_body.End, _body.Length);
+        _turns.OnBufferedSent(_bodyBytes);
+        stream.Response.Send(_output, head, _bodyFrames);
         return 0;
     }
 
@@ -463,6 +468,7 @@ internal sealed unsafe class Http2Session : IDisposable
     private void Submit(Http2Stream stream, bool hasBody)
     {
         stream.IsSubmitted = true;
+        stream.Response.HoldsMessages = stream.ResponseHeaders["Content-Type"] == MessageFrame.ContentType;
         _headers.Set(stream.StatusCode, stream.ResponseHeaders);
         Nghttp2.BodySource body = SessionCallbacks.Body(stream);
         Nghttp2.Check(Nghttp2.SubmitResponse(

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using Kv.Grpc.Wire;
 using Kv.Memory;
 
 namespace Kv.Grpc.Http2;
@@ -35,6 +36,13 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
     /// the decision to use the pipe changes.</summary>
     private int _shown = NotShown;
 
+    /// <summary>What <see cref="TryRead"/> has got from the pipe. Null unless the pipe waits to be advanced.</summary>
+    private ReadOnlySequence<byte>? _piped;
+
+    /// <summary>The bytes that are still to be sent of the current gRPC message, with its prefix. Zero between
+    /// messages.</summary>
+    private long _messageBytesLeft;
+
     /// <summary>Whether anything was written.</summary>
     public bool HasBegun { get; private set; }
 
@@ -47,42 +55,84 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
 
     // The members below are used by the connection's I/O loop.
 
-    /// <summary>Returns false if no bytes are available yet and the body is not complete.</summary>
-    public bool TryRead(out ReadOnlySequence<byte> bytes, out bool isLast)
+    /// <summary>Whether the body consists of gRPC messages. Set it before the first read.</summary>
+    public bool HoldsMessages { get; set; }
+
+    /// <summary>Finds the buffered bytes. If this returns true, the caller must go on with <see cref="Divide"/> and
+    /// <see cref="Send"/>, or with <see cref="SendNothing"/>.</summary>
+    /// <param name="isLast">Whether these bytes complete the body.</param>
+    /// <returns>False if no bytes are available yet and the body is not complete.</returns>
+    public bool TryRead(out long bytes, out bool isLast)
     {
+        (bytes, isLast) = (0, false);
         int shown = Volatile.Read(ref _shown);
         if (shown == NotShown)
-        {
-            bytes = default;
-            isLast = false;
             return false;
-        }
 
-        if (_sent < shown || !_isPiped)
-        {
-            bytes = new ReadOnlySequence<byte>(_first, _sent, shown - _sent);
-            isLast = !_isPiped;
-            return true;
-        }
-
-        bool isRead = _pipe.Reader.TryRead(out ReadResult read);
-        bytes = read.Buffer;
-        isLast = read.IsCompleted;
-        return isRead;
+        (bytes, isLast) = (shown - _sent, !_isPiped);
+        if (!_isPiped || !_pipe.Reader.TryRead(out ReadResult read))
+            return bytes > 0 || isLast;
+        _piped = read.Buffer;
+        (bytes, isLast) = (bytes + read.Buffer.Length, read.IsCompleted);
+        return true;
     }
 
-    /// <summary>Consumes the body up to the position that has been sent.</summary>
-    public void OnSent(SequencePosition sent, long bytes)
+    /// <summary>Chooses the DATA frames for up to so many of the buffered bytes. A frame ends where a gRPC message
+    /// does, and a message is divided only if it cannot be sent at once. The protocol does not ask for that, but Go's
+    /// server does it, and a client with a gRPC layer of its own, such as Erlang's, takes one message from a frame.
+    /// </summary>
+    /// <param name="frames">Receives the size of each frame.</param>
+    /// <returns>The sum of those sizes.</returns>
+    public int Divide(int bytesMax, List<int> frames)
     {
-        if (_sent < _shown)
+        int total = HoldsMessages && bytesMax > 0 ? (int)Math.Min(bytesMax, MeasureMessage()) : bytesMax;
+        CountInMessage(total);
+        frames.Clear();
+        frames.Add(total);
+        int firstBytes = _shown - _sent;
+        if (total == bytesMax || total < firstBytes)
+            return total;
+
+        // Whole messages from the pipe can follow.
+        ReadOnlySequence<byte> rest = _piped!.Value.Slice(total - firstBytes);
+        while (total < bytesMax)
         {
-            _sent = sent.GetInteger();
+            long bytes = MessageFrame.TotalBytes(rest);
+            if (bytes > bytesMax - total)
+                break;
+            frames.Add((int)bytes);
+            total += (int)bytes;
+            rest = rest.Slice(bytes);
         }
-        else if (_isPiped)
+
+        return total;
+    }
+
+    /// <summary>Writes the frames that <see cref="Divide"/> has chosen, and consumes their bytes.</summary>
+    /// <param name="head">The header of one frame that has all those bytes.</param>
+    public void Send(FrameOutput output, ReadOnlySpan<byte> head, List<int> frames)
+    {
+        var piped = new SequenceReader<byte>(_piped.GetValueOrDefault());
+        for (int index = 0; index < frames.Count; index++)
         {
-            _pipe.Reader.AdvanceTo(sent);
-            Charge(-bytes);
+            output.WriteDataHead(head, frames[index], isLast: index == frames.Count - 1);
+            int firstBytes = Math.Min(frames[index], _shown - _sent);
+            output.Write(_first.AsSpan(_sent, firstBytes));
+            _sent += firstBytes;
+            output.Write(ref piped, frames[index] - firstBytes);
         }
+
+        EndRead(piped.Consumed);
+    }
+
+    public void SendNothing() => EndRead(0);
+
+    /// <summary>Notes bytes of the current message that go into a frame. The caller does that for those of
+    /// <see cref="Pulled"/>, which never reach beyond their message.</summary>
+    public void CountInMessage(int bytes)
+    {
+        if (HoldsMessages)
+            _messageBytesLeft -= bytes;
     }
 
     /// <summary>Stops sending the body.</summary>
@@ -110,6 +160,8 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
         _isPiped = false;
         _written = 0;
         _sent = 0;
+        _piped = null;
+        _messageBytesLeft = 0;
         _unsent = 0;
         _done = 0;
         _shown = NotShown;
@@ -179,6 +231,28 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
     }
 
     private static long Blocks(long bytes) => bytes - (bytes % MemoryBudget.SmallBytes);
+
+    // The MessageWriter commits a prefix in one piece, so all of it is either in the fixed buffer or in the pipe.
+    private long MeasureMessage()
+    {
+        if (_messageBytesLeft == 0)
+        {
+            _messageBytesLeft = _sent < _shown
+                ? MessageFrame.TotalBytes(_first.AsSpan(_sent))
+                : MessageFrame.TotalBytes(_piped!.Value);
+        }
+
+        return _messageBytesLeft;
+    }
+
+    private void EndRead(long pipedBytes)
+    {
+        if (_piped is not { } piped)
+            return;
+        _piped = null;
+        _pipe.Reader.AdvanceTo(piped.GetPosition(pipedBytes));
+        Charge(-pipedBytes);
+    }
 
     // The pipe never pauses its writer. Returns false if the stream has closed.
     private bool Flush()

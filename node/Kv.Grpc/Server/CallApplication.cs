@@ -15,7 +15,7 @@ namespace Kv.Grpc;
 /// A call's objects are attached to the stream object and reused with it.</summary>
 internal sealed class CallApplication(GrpcServerOptions options, MethodTable methods) : IHttpApplication<GrpcCall>
 {
-    private const string GrpcContentType = "application/grpc";
+    private const string GrpcContentType = MessageFrame.ContentType;
 
     // Unavailable makes clients try another member.
     private static readonly Status TooManyConnections = new(StatusCode.Unavailable, "etcdserver: too many connections");

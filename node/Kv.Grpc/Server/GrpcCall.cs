@@ -13,7 +13,7 @@ namespace Kv.Grpc;
 /// after its call has ended.</summary>
 public sealed class GrpcCall : ServerCallContext
 {
-    private static readonly StringValues ContentType = "application/grpc";
+    private static readonly StringValues ContentType = MessageFrame.ContentType;
 
     private readonly CallCancellation _cancellation;
     private ICallObserver? _observer;

@@ -4,8 +4,8 @@ using Grpc.Core;
 
 namespace Kv.Grpc.Wire;
 
-/// <summary>A length-prefixed gRPC message in a request or response body. Message boundaries are independent of HTTP/2
-/// DATA frames.
+/// <summary>A length-prefixed gRPC message in a request or response body. A client may divide its messages among
+/// HTTP/2 DATA frames in any way.
 /// <code>
 ///    0          1                 5
 ///   +----------+-----------------+------------------------+
@@ -17,6 +17,7 @@ namespace Kv.Grpc.Wire;
 internal readonly struct MessageFrame
 {
     public const int PrefixBytes = 5;
+    public const string ContentType = "application/grpc";
 
     private MessageFrame(ReadOnlySequence<byte> payload, bool isCompressed)
     {
@@ -33,6 +34,13 @@ internal readonly struct MessageFrame
         prefix[0] = isCompressed ? (byte)1 : (byte)0;
         BinaryPrimitives.WriteUInt32BigEndian(prefix[1..], length);
     }
+
+    /// <summary>The size of the message that begins with this prefix, including the prefix.</summary>
+    public static long TotalBytes(ReadOnlySpan<byte> prefix) =>
+        PrefixBytes + (long)BinaryPrimitives.ReadUInt32BigEndian(prefix[1..]);
+
+    /// <inheritdoc cref="TotalBytes(ReadOnlySpan{byte})"/>
+    public static long TotalBytes(in ReadOnlySequence<byte> prefix) => PrefixBytes + (long)ReadPrefix(prefix).Length;
 
     /// <summary>Reads the first message in the buffer. Returns false if it is incomplete.</summary>
     /// <exception cref="RpcException">The prefix is invalid, or the length exceeds the limit.</exception>
