@@ -14,7 +14,7 @@ internal sealed class WatchGrpcService(WatchHub hub, Authorizer authorizer, Watc
 {
     public AuditLog? Audit { get; init; }
 
-    /// <summary>Measures how long a watcher may be without its right.</summary>
+    /// <summary>Measures how long a watcher may be without its right, and a stream without watchers.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
     public ServerServiceDefinition Bind() => Etcdserverpb.Watch.BindService(this);
@@ -26,6 +26,6 @@ internal sealed class WatchGrpcService(WatchHub hub, Authorizer authorizer, Watc
     {
         var call = (GrpcCall)context;
         var rights = new WatchRights(authorizer, call, Time) { Audit = Audit };
-        return new WatchSession(hub, rights, observer, call).RunAsync(requestStream);
+        return new WatchSession(hub, rights, observer, call, Time).RunAsync(requestStream);
     }
 }

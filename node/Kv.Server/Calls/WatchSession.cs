@@ -14,11 +14,15 @@ namespace Kv.Server.Calls;
 /// requests until it catches up (<see cref="WatchStream.IsSaturated"/>).</summary>
 internal sealed class WatchSession
 {
+    /// <summary>How long a half-closed stream stays open after its last watcher has gone.</summary>
+    public static readonly TimeSpan ResetWait = TimeSpan.FromSeconds(5);
+
     private static readonly BulkLane Pieces = new(Environment.ProcessorCount);
 
     private readonly WatchRights _rights;
     private readonly WatchObserver _observer;
     private readonly GrpcCall _context;
+    private readonly TimeProvider _time;
     private readonly WatchStream _stream;
 
     // _ready is set when there may be responses to send, and _room when requests may be read again.
@@ -33,11 +37,12 @@ internal sealed class WatchSession
     // Why the stream's first watcher was refused, if that refusal ends the stream.
     private volatile KvError _finalRefusal;
 
-    public WatchSession(WatchHub hub, WatchRights rights, WatchObserver observer, GrpcCall context)
+    public WatchSession(WatchHub hub, WatchRights rights, WatchObserver observer, GrpcCall context, TimeProvider time)
     {
         _rights = rights;
         _observer = observer;
         _context = context;
+        _time = time;
         _stream = hub.OpenStream(_ready.Set, context.Account, context.CancellationToken);
         _stream.Rights = rights;
     }
@@ -86,6 +91,8 @@ internal sealed class WatchSession
                 await _ready.WaitAsync();
             }
 
+            if (!ended.IsCancellationRequested && ShouldWaitForReset())
+                await Task.Delay(ResetWait, _time, ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _context.Status = FinalStatus(ended.IsCancellationRequested);
         }
         catch (OperationCanceledException) when (_context.CancellationToken.IsCancellationRequested)
@@ -97,6 +104,15 @@ internal sealed class WatchSession
             await ended.CancelAsync();
             _stream.Close();
         }
+    }
+
+    /// <summary>Erlang's client cancels its last watcher and half-closes the stream in one step, and resets the stream
+    /// after the confirmation. Trailers that arrive before that reset become a stray message of its caller. jetcd does
+    /// the same without a reset, so the wait is left out if such streams could take memory that others need.</summary>
+    private bool ShouldWaitForReset()
+    {
+        bool hasClientEndedIt = _stream.HasHadWatchers && _stream.Denial == KvError.None;
+        return hasClientEndedIt && !_context.IsLocal && _context.Account.Budget.Streams.IsPlentiful;
     }
 
     private Status FinalStatus(bool isCancelled)

@@ -2,6 +2,7 @@ using System.Net;
 using Grpc.Net.Client;
 using Kv.Client;
 using Kv.Grpc;
+using Kv.Memory;
 using Kv.Node.Tests.Store;
 using Kv.Server.Calls;
 using Kv.Server.Metrics;
@@ -43,7 +44,7 @@ internal sealed class WatchServer : IAsyncDisposable
         _server.Add(new WatchGrpcService(Hub, authorizer, observer) { Time = Time }.Bind());
     }
 
-    /// <summary>Measures how long a watcher is without its right.</summary>
+    /// <summary>Measures how long a watcher is without its right, and a stream without watchers.</summary>
     public ManualTime Time { get; } = new();
 
     public NodeMetrics Metrics { get; } = new(() => []);
@@ -64,10 +65,12 @@ internal sealed class WatchServer : IAsyncDisposable
 
     private string Address => $"http://127.0.0.1:{((IPEndPoint)_server.EndPoints[0]).Port}";
 
-    public static async Task<WatchServer> StartAsync(WatchLimits? limits = null, Func<IHistory, IHistory>? wrap = null)
+    public static async Task<WatchServer> StartAsync(
+        WatchLimits? limits = null, Func<IHistory, IHistory>? wrap = null, MemoryBudget? memory = null)
     {
         var server = new WatchServer(limits ?? WatchLimits.Default, wrap ?? (history => history));
-        await server._server.StartAsync([new IPEndPoint(IPAddress.Loopback, 0)]);
+        ConnectionQuota? quota = memory is null ? null : new ConnectionQuota(memory: memory);
+        await server._server.StartAsync([new GrpcEndPoint(new IPEndPoint(IPAddress.Loopback, 0)) { Quota = quota }]);
         return server;
     }
 
