@@ -23,6 +23,12 @@ public static class KvErrorTable
     /// <summary>The number of the gRPC status code.</summary>
     public static int Code(KvError error) => Rows[(int)error].Code;
 
+    /// <summary>The number of the code that etcd 3.5 and earlier versions send.</summary>
+    public static int CodeBefore36(KvError error) =>
+        error is KvError.NotSupportedForLearner or KvError.NotCapable or KvError.ClusterVersionUnavailable
+            ? Unavailable
+            : Code(error);
+
     public static string Text(KvError error) => Rows[(int)error].Text;
 
     /// <summary>Maps an error message from another member to its error. An unknown message maps to

@@ -51,7 +51,7 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
         if (!HttpMethods.IsPost(request.Method))
             return RefuseVerb(context.Transport);
 
-        Status admission = options.Admission?.Invoke(entry.Method) ?? Status.DefaultSuccess;
+        Status admission = options.Admission?.Invoke(entry.Method, context) ?? Status.DefaultSuccess;
         if (admission.StatusCode != StatusCode.OK)
             return Refuse(context, entry.Method, admission);
 

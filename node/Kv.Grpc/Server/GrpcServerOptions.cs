@@ -43,8 +43,8 @@ public sealed record GrpcServerOptions
     public int StreamWindowBytes { get; init; } = 1024 * 1024;
 
     /// <summary>Called before each call. A status other than OK rejects the call with that status. By default all calls
-    /// are admitted.</summary>
-    public Func<GrpcMethod, Status>? Admission { get; init; }
+    /// are admitted. Only the headers and the client of the call are known at that point.</summary>
+    public Func<GrpcMethod, GrpcCall, Status>? Admission { get; init; }
 
     /// <summary>Returns a task that an admitted call must wait for before its handler runs, or null. If the task is
     /// cancelled, so is the call. By default no call waits.</summary>

@@ -81,7 +81,7 @@ internal sealed class KvReadHandler(
         ReadOnlySequence<byte> request, GrpcCall call, MessageWriter reply)
     {
         if (learner.IsLearner)
-            return new ValueTask<Status>(GrpcErrors.ToStatus(KvError.NotSupportedForLearner));
+            return new ValueTask<Status>(GrpcErrors.ToStatus(KvError.NotSupportedForLearner, call));
         ReadRound round = reads.Join();
         return call.Span is null && round.Calls.TryAdd(call)
             ? new ValueTask<Status>(WaitingCalls.Waits)

@@ -133,10 +133,12 @@ internal sealed class MaintenanceGrpcService(
     public override async Task<DowngradeResponse> Downgrade(DowngradeRequest request, ServerCallContext context)
     {
         Caller caller = await authorizer.RequireRootAsync(context);
+        var call = (GrpcCall)context;
         string cluster = request.Action switch
         {
-            DowngradeRequest.Types.DowngradeAction.Validate => await downgrades.ValidateAsync(request.Version),
-            DowngradeRequest.Types.DowngradeAction.Enable => await downgrades.EnableAsync(request.Version, caller),
+            DowngradeRequest.Types.DowngradeAction.Validate => await downgrades.ValidateAsync(request.Version, call),
+            DowngradeRequest.Types.DowngradeAction.Enable =>
+                await downgrades.EnableAsync(request.Version, caller, call),
             DowngradeRequest.Types.DowngradeAction.Cancel => await downgrades.CancelAsync(caller),
             _ => throw GrpcErrors.ToException(KvError.UnknownMethod),
         };

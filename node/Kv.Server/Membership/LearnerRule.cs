@@ -26,9 +26,9 @@ internal sealed class LearnerRule(ulong self, MembershipStore members)
 
     /// <summary>Decides whether a call may start. Range is always admitted; its handler checks whether the request is
     /// serializable.</summary>
-    public Status Admit(GrpcMethod method) =>
+    public Status Admit(GrpcMethod method, GrpcCall call) =>
         !_isLearner || method.Path is StatusPath or SnapshotPath or RangePath or QuotasPath or DescribePath
             or PreferredPath
             ? Status.DefaultSuccess
-            : GrpcErrors.ToStatus(KvError.NotSupportedForLearner);
+            : GrpcErrors.ToStatus(KvError.NotSupportedForLearner, call);
 }

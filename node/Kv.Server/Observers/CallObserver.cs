@@ -28,7 +28,6 @@ internal sealed class CallObserver(
     TimeProvider clock,
     ILogger log) : ICallObserver
 {
-    private const string VersionHeader = "client-api-version";
     private const string LeaderHeader = "hasleader";
 
     private readonly LogSampler _slowCalls = new(clock);
@@ -43,7 +42,8 @@ internal sealed class CallObserver(
         if (Spans.IsEnabled)
             call.Span = CallSpans.Begin(call);
         string? version = null;
-        if (call.TryGetHeader(VersionHeader, out StringValues versions) && !TryReadUtf8(versions[0], out version))
+        bool hasVersion = call.TryGetHeader(GrpcErrors.ClientVersionHeader, out StringValues versions);
+        if (hasVersion && !TryReadUtf8(versions[0], out version))
             return GrpcErrors.ToStatus(KvError.InvalidClientApiVersion);
         bool isStream = call.Called.Type != MethodType.Unary;
         metrics.CountClient(isStream, version);

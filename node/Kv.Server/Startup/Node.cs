@@ -385,7 +385,8 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
             StreamsPerConnectionMax = Math.Min(configuration.Limits.ConcurrentStreamsMax, StreamsMax),
             KeepAlivePingDelay = configuration.Limits.KeepAliveInterval ?? TimeSpan.MaxValue,
             KeepAlivePingTimeout = configuration.Limits.KeepAliveTimeout,
-            Admission = method => _damage!.RefusesCalls ? DamageHandler.Refusal : services.Learner.Admit(method),
+            Admission = (method, call) =>
+                _damage!.RefusesCalls ? DamageHandler.Refusal : services.Learner.Admit(method, call),
             Hold = services.Arrival.Hold,
             Budget = services.Budget,
             Timers = TimerLane.Shared,

@@ -1,5 +1,7 @@
 using Etcdserverpb;
 using Google.Protobuf;
+using Grpc.Core;
+using Kv.Grpc;
 using Kv.Primitives;
 using Kv.Server.Consensus;
 using Kv.Store;
@@ -14,16 +16,16 @@ internal sealed class DowngradeHandler(MembershipStore members, RequestProposer 
 {
     /// <summary>Checks that a downgrade can start now, and throws with etcd's status if not. Returns the cluster
     /// version as major.minor.</summary>
-    public async Task<string> ValidateAsync(string version)
+    public async Task<string> ValidateAsync(string version, GrpcCall call)
     {
-        await CheckAsync(version);
+        await CheckAsync(version, call);
         return Short(members.Version);
     }
 
     /// <summary>Starts a downgrade.</summary>
-    public async Task<string> EnableAsync(string version, Caller caller)
+    public async Task<string> EnableAsync(string version, Caller caller, GrpcCall call)
     {
-        PeerVersion target = await CheckAsync(version);
+        PeerVersion target = await CheckAsync(version, call);
         string before = Short(members.Version);
         await SetAsync(
             new DowngradeInfoSetRequest { Enabled = true, Ver = target.ToCluster().ToString(fieldCount: 3) }, caller);
@@ -50,12 +52,12 @@ internal sealed class DowngradeHandler(MembershipStore members, RequestProposer 
     private static bool IsAlreadyCompatible(PeerVersion cluster, PeerVersion target) =>
         target >= cluster && PeerVersion.TryParse(ProductText.ServerVersion, out PeerVersion own) && target < own;
 
-    private async Task<PeerVersion> CheckAsync(string version)
+    private async Task<PeerVersion> CheckAsync(string version, GrpcCall call)
     {
         if (!TryParse(version, out PeerVersion target))
             throw GrpcErrors.ToException(KvError.WrongDowngradeVersionFormat);
         if (!PeerVersion.TryParse(members.Version, out _))
-            throw GrpcErrors.ToException(KvError.ClusterVersionUnavailable);
+            throw new RpcException(GrpcErrors.ToStatus(KvError.ClusterVersionUnavailable, call));
         await reads.ConfirmAsync();
         bool isKnown = PeerVersion.TryParse(members.Version, out PeerVersion cluster);
         if (isKnown && members.Downgrade is null && IsAlreadyCompatible(cluster, target))
