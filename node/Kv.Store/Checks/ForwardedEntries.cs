@@ -8,9 +8,6 @@ namespace Kv.Store;
 /// again after each restart, so it must never enter the log. etcd has no such check.</summary>
 public static class ForwardedEntries
 {
-    // Each nesting level uses at least one operation, and etcd allows 128 by default.
-    private const int TxnLevelsMax = 200;
-
     /// <summary>Whether an entry holds a request that can be applied. An empty entry is harmless and is accepted.
     /// </summary>
     public static bool HoldsRequest(ReadOnlySpan<byte> entry)
@@ -27,7 +24,7 @@ public static class ForwardedEntries
         {
             LoggedRequest.PutField => RequestChecks.Put(request.Body) == KvError.None,
             LoggedRequest.DeleteRangeField => RequestChecks.DeleteRange(request.Body) == KvError.None,
-            LoggedRequest.TxnField => IsTxn(request.Body, TxnLevelsMax),
+            LoggedRequest.TxnField => IsTxn(request.Body, RequestChecks.TxnLevelsMax),
             _ => IsOther(entry),
         };
     }

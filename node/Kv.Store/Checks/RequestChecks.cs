@@ -4,6 +4,10 @@ namespace Kv.Store;
 /// so invalid requests never reach the log.</summary>
 public static class RequestChecks
 {
+    /// <summary>How deeply transactions may be nested. Every step that handles a transaction is recursive, so the stack
+    /// needs a limit that no flag can raise. Each level uses an operation, and etcd allows 128 by default.</summary>
+    public const int TxnLevelsMax = 200;
+
     public static KvError Put(ReadOnlySpan<byte> request)
     {
         if (!PutRequestView.TryRead(request, out PutRequestView put))
@@ -51,7 +55,7 @@ public static class RequestChecks
     /// that its parents leave.</summary>
     public static KvError Txn(ReadOnlyMemory<byte> request, int operationsMax)
     {
-        KvError error = TxnLevel(request.Span, operationsMax);
+        KvError error = TxnLevel(request.Span, operationsMax, level: 1);
         return error == KvError.None ? DuplicateKeys.Check(request) : error;
     }
 
@@ -65,14 +69,14 @@ public static class RequestChecks
     public static bool IsSerializable(ReadOnlySpan<byte> txn) =>
         AreSerializable(new TxnRequestView(txn).Success) && AreSerializable(new TxnRequestView(txn).Failure);
 
-    private static KvError TxnLevel(ReadOnlySpan<byte> request, int operationsMax)
+    private static KvError TxnLevel(ReadOnlySpan<byte> request, int operationsMax, int level)
     {
         var txn = new TxnRequestView(request);
         if (!txn.TryCount(out int compares, out int success, out int failure))
             return KvError.Malformed;
 
         int operations = Math.Max(compares, Math.Max(success, failure));
-        if (operations > operationsMax)
+        if (operations > operationsMax || level > TxnLevelsMax)
             return KvError.TooManyOps;
 
         foreach (ReadOnlySpan<byte> message in txn.Compares)
@@ -83,11 +87,11 @@ public static class RequestChecks
                 return KvError.EmptyKey;
         }
 
-        KvError error = Operations(txn.Success, operationsMax - operations);
-        return error == KvError.None ? Operations(txn.Failure, operationsMax - operations) : error;
+        KvError error = Operations(txn.Success, operationsMax - operations, level);
+        return error == KvError.None ? Operations(txn.Failure, operationsMax - operations, level) : error;
     }
 
-    private static KvError Operations(MessageList operations, int operationsMax)
+    private static KvError Operations(MessageList operations, int operationsMax, int level)
     {
         foreach (ReadOnlySpan<byte> message in operations)
         {
@@ -100,7 +104,7 @@ public static class RequestChecks
                 RequestOpKind.Range => Range(operation.Request),
                 RequestOpKind.Put => Put(operation.Request),
                 RequestOpKind.DeleteRange => DeleteRange(operation.Request),
-                RequestOpKind.Txn => TxnLevel(operation.Request, operationsMax),
+                RequestOpKind.Txn => TxnLevel(operation.Request, operationsMax, level + 1),
                 _ => KvError.KeyNotFound,
             };
             if (error != KvError.None)

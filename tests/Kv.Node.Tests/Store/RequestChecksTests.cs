@@ -95,6 +95,21 @@ public sealed class RequestChecksTests
         Assert.True(expected == actual, $"{rule}: expected {expected}, got {actual}");
     }
 
+    [Theory]
+    [InlineData(RequestChecks.TxnLevelsMax, KvError.None)]
+    [InlineData(RequestChecks.TxnLevelsMax + 1, KvError.TooManyOps)]
+    public void A_raised_limit_on_operations_allows_no_deeper_nesting_than_a_leader_accepts(
+        int levels, KvError expected)
+    {
+        TxnRequest txn = Some.Txn(["+a"]);
+        for (int level = 1; level < levels; level++)
+            txn = level % 2 == 0 ? Some.Txn([Some.Op(txn)]) : new TxnRequest { Failure = { Some.Op(txn) } };
+        byte[] entry = new InternalRaftRequest { Header = new() { ID = 1 }, Txn = txn }.ToByteArray();
+
+        Assert.Equal(expected, RequestChecks.Txn(txn.ToByteArray(), operationsMax: 100_000));
+        Assert.Equal(expected == KvError.None, ForwardedEntries.HoldsRequest(entry));
+    }
+
     [Fact]
     public void A_range_stream_rejects_sorting_and_filters()
     {
