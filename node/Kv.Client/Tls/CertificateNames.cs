@@ -14,12 +14,6 @@ public static class CertificateNames
 
     private const string CommonNameId = "2.5.4.3";
 
-    private static readonly UniversalTagNumber[] Texts =
-    [
-        UniversalTagNumber.UTF8String, UniversalTagNumber.PrintableString, UniversalTagNumber.IA5String,
-        UniversalTagNumber.T61String, UniversalTagNumber.BMPString, UniversalTagNumber.NumericString,
-    ];
-
     /// <summary>Returns the common name, or an empty string if it is missing or malformed.</summary>
     public static string CommonName(X509Certificate2 certificate)
     {
@@ -79,9 +73,7 @@ public static class CertificateNames
     {
         if (pair.ReadObjectIdentifier() != CommonNameId)
             return null;
-        Asn1Tag tag = pair.PeekTag();
-        bool isText = tag.TagClass == TagClass.Universal && Texts.Contains((UniversalTagNumber)tag.TagValue);
-        return isText ? pair.ReadCharacterString((UniversalTagNumber)tag.TagValue) : null;
+        return CertificateSyntax.ReadText(pair.PeekTag(), pair.PeekContentBytes().Span) ?? "";
     }
 
     private static List<GeneralName> Read(X509Certificate2 certificate, NameKind kind)

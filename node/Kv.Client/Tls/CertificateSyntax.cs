@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Buffers.Binary;
 using System.Formats.Asn1;
 using System.Numerics;
 using System.Security.Cryptography.X509Certificates;
@@ -43,10 +44,32 @@ internal static class CertificateSyntax
             {
                 AsnReader attribute = attributes.ReadSequence();
                 string id = attribute.ReadObjectIdentifier();
-                if (!IsText(attribute.PeekTag(), attribute.PeekContentBytes().Span))
+                if (ReadText(attribute.PeekTag(), attribute.PeekContentBytes().Span) is null)
                     throw new AsnContentException($"the attribute {id} of a name is not a valid string");
             }
         }
+    }
+
+    /// <summary>Decodes an attribute of a name. Returns null if Go would not parse it.</summary>
+    public static string? ReadText(Asn1Tag tag, ReadOnlySpan<byte> content)
+    {
+        if (tag.TagClass != TagClass.Universal || tag.IsConstructed)
+            return null;
+        return (UniversalTagNumber)tag.TagValue switch
+        {
+            UniversalTagNumber.UTF8String when Utf8.IsValid(content) => Encoding.UTF8.GetString(content),
+            UniversalTagNumber.PrintableString when !content.ContainsAnyExcept(Printable) =>
+                Encoding.ASCII.GetString(content),
+            UniversalTagNumber.NumericString when !content.ContainsAnyExcept(Digits) =>
+                Encoding.ASCII.GetString(content),
+            UniversalTagNumber.IA5String when Ascii.IsValid(content) => Encoding.ASCII.GetString(content),
+            UniversalTagNumber.BMPString => ReadBmpText(content),
+
+            // CAs have put both encodings into this type.
+            UniversalTagNumber.T61String =>
+                (Utf8.IsValid(content) ? Encoding.UTF8 : Encoding.Latin1).GetString(content),
+            _ => null,
+        };
     }
 
     public static (KeyType Type, long? RsaBits) ReadKey(X509Certificate2 certificate)
@@ -112,19 +135,24 @@ internal static class CertificateSyntax
         return modulus.GetBitLength();
     }
 
-    private static bool IsText(Asn1Tag tag, ReadOnlySpan<byte> content)
+    // Each character has two bytes, so there are no surrogate pairs. A final zero is not part of the text.
+    private static string? ReadBmpText(ReadOnlySpan<byte> content)
     {
-        if (tag.TagClass != TagClass.Universal || tag.IsConstructed)
-            return false;
-        return (UniversalTagNumber)tag.TagValue switch
+        if (content.Length % 2 != 0)
+            return null;
+        if (content is [.., 0, 0])
+            content = content[..^2];
+
+        var text = new StringBuilder();
+        for (; !content.IsEmpty; content = content[2..])
         {
-            UniversalTagNumber.UTF8String => Utf8.IsValid(content),
-            UniversalTagNumber.PrintableString => !content.ContainsAnyExcept(Printable),
-            UniversalTagNumber.NumericString => !content.ContainsAnyExcept(Digits),
-            UniversalTagNumber.IA5String => Ascii.IsValid(content),
-            UniversalTagNumber.BMPString => content.Length % 2 == 0,
-            UniversalTagNumber.T61String => true,
-            _ => false,
-        };
+            char character = (char)BinaryPrimitives.ReadUInt16BigEndian(content);
+            bool isReserved = character is (>= '\ufdd0' and <= '\ufdef') or >= '\ufffe';
+            if (isReserved || char.IsSurrogate(character))
+                return null;
+            text.Append(character);
+        }
+
+        return text.ToString();
     }
 }

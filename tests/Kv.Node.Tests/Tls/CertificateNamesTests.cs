@@ -2,6 +2,7 @@ using System.Formats.Asn1;
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using Kv.Client.Tls;
 using Kv.Testing;
 
@@ -46,6 +47,40 @@ public sealed class CertificateNamesTests
                 subject.WriteCharacterString(UniversalTagNumber.UTF8String, text);
             }
         }
+    }
+
+    /// <summary>A name that the verifier accepts must also be read, because it decides who the caller is.</summary>
+    [Theory]
+    [InlineData(UniversalTagNumber.PrintableString, "*.etcd.example", "*.etcd.example")]
+    [InlineData(UniversalTagNumber.PrintableString, "R&D", "R&D")]
+    [InlineData(UniversalTagNumber.PrintableString, "a_b", null)]
+    [InlineData(UniversalTagNumber.IA5String, "a_b", "a_b")]
+    [InlineData(UniversalTagNumber.NumericString, "1 2", "1 2")]
+    [InlineData(UniversalTagNumber.T61String, "J\u00fcrgen", "J\u00fcrgen")]
+    [InlineData(UniversalTagNumber.T61String, "J\u00c3\u00bcrgen", "J\u00fcrgen")]
+    [InlineData(UniversalTagNumber.BMPString, "\0a\u0001\0", "a\u0100")]
+    [InlineData(UniversalTagNumber.BMPString, "\0a\0\0", "a")]
+    [InlineData(UniversalTagNumber.BMPString, "\0a\u00fd\u00d0", null)]
+    public void The_verifier_accepts_exactly_the_common_names_that_can_be_read(
+        UniversalTagNumber type, string latin1Bytes, string? expected)
+    {
+        var subject = new AsnWriter(AsnEncodingRules.DER);
+        using (subject.PushSequence())
+        using (subject.PushSetOf())
+        using (subject.PushSequence())
+        {
+            subject.WriteObjectIdentifier("2.5.4.3");
+            subject.WriteEncodedValue([(byte)type, (byte)latin1Bytes.Length, .. Encoding.Latin1.GetBytes(latin1Bytes)]);
+        }
+
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var request = new CertificateRequest(
+            new X500DistinguishedName(subject.Encode()), key, HashAlgorithmName.SHA256);
+        DateTimeOffset now = TimeProvider.System.GetUtcNow();
+        using X509Certificate2 certificate = request.CreateSelfSigned(now, now.AddDays(1));
+
+        Assert.Equal(expected ?? "", CertificateNames.CommonName(certificate));
+        Assert.Equal(expected is null, new ParsedCertificate(certificate).Defect is not null);
     }
 
     [Fact]
