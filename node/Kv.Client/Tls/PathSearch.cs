@@ -11,6 +11,9 @@ internal sealed class PathSearch(TrustAnchors anchors, PresentedChain presented,
     // Go's limit. A candidate costs at most one signature check, so this also limits the work and the path's length.
     private const int CandidatesMax = 100;
 
+    // Go's limit since 1.24. An attacker can factor a shorter key, and then act as its owner.
+    private const int RsaBitsMin = 1024;
+
     private const string UnknownAuthority = "x509: certificate signed by unknown authority";
     private const string TooManyCandidates =
         "x509: signature check attempts limit reached while verifying certificate chain";
@@ -119,6 +122,8 @@ internal sealed class PathSearch(TrustAnchors anchors, PresentedChain presented,
     {
         if (certificate.UnhandledCriticalExtension is { } id)
             return $"x509: unhandled critical extension {id}";
+        if (certificate.RsaBits < RsaBitsMin)
+            return $"crypto/rsa: {certificate.RsaBits}-bit keys are insecure";
         bool isCurrent = certificate.NotBefore <= _now && _now <= certificate.NotAfter;
         return isCurrent || options.IgnoresDates ? null : "x509: certificate has expired or is not yet valid";
     }

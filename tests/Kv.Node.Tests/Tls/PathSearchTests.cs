@@ -113,6 +113,20 @@ public sealed class PathSearchTests
         Assert.Equal(isRefused ? "x509: the name constraints need more than 250000 comparisons" : null, fault);
     }
 
+    [Theory]
+    [InlineData(512, "crypto/rsa: 512-bit keys are insecure")]
+    [InlineData(1016, "crypto/rsa: 1016-bit keys are insecure")]
+    [InlineData(1024, null)]
+    public void A_short_RSA_key_is_refused_anywhere_in_the_path(int bits, string? expected)
+    {
+        var key = DraftKey.Rsa(bits);
+
+        Assert.Equal(expected, Judge([Leaf with { Key = key }, Issuer], Root));
+        Assert.Equal(expected, Judge([Leaf with { Signer = key }, Issuer with { Key = key }], Root));
+        Assert.Equal(expected, Judge([Leaf, Issuer with { Signer = key }], CertificateDraft.Root(Root.Name, key)));
+        Assert.Null(Judge([Leaf, Issuer with { Key = key }, Issuer], CertificateDraft.Root(Root.Name, key), Root));
+    }
+
     [Fact]
     public void A_remembered_signature_counts_only_for_its_own_issuer_and_the_cache_has_a_limit()
     {
