@@ -402,8 +402,9 @@ public sealed class GrpcCall : ServerCallContext
             ? Transport.Trailers!.Trailers
             : Transport.Response.Headers;
         target.GrpcStatus = StatusText.OfCode(status.StatusCode);
-        if (status.Detail is { Length: > 0 } detail)
-            target.GrpcMessage = StatusText.Encode(detail);
+
+        // Go's server always sends both fields, and a client with a gRPC layer of its own may expect exactly that.
+        target.GrpcMessage = status.Detail is { Length: > 0 } detail ? StatusText.Encode(detail) : "";
         if (_responseTrailers is not null)
             CallHeaders.Write(_responseTrailers, target);
 
