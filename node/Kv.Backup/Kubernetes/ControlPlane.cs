@@ -1,7 +1,6 @@
 using System.Text;
 using Google.Protobuf;
 using Kv.Primitives;
-using Mvccpb;
 
 namespace Kv.Backup;
 

@@ -80,7 +80,7 @@ internal sealed class RollbackPlan
         }
 
         // An owner that stays cannot give way to its old self, whose objects then cannot come back.
-        while (_present.Count(each => WithholdIfNeeded(each.Lost)) > 0)
+        while (_present.Aggregate(false, (hasChanged, each) => WithholdIfNeeded(each.Lost) || hasChanged))
             ObjectGraph.WithholdOrphans(_earlier);
         HashSet<string?> volumes =
             [.. _earlier.Where(each => each is { Resource: Resources.Volumes, IsPut: true }).Select(each => each.Name)];
