@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using Mvccpb;
 
 namespace Kv.Backup;
@@ -9,15 +10,21 @@ public sealed class ControlPlaneUndo
     /// <summary>The longest prefix comes first.</summary>
     private readonly List<RollbackPlan> _plans = [];
 
-    private ControlPlaneUndo()
-    {
-    }
+    private ControlPlaneUndo(UndoOptions options) => Options = options;
+
+    /// <summary>The options of the undo. If their prefix was an API server's, it now ends with a slash, so that
+    /// <c>/plane-a</c> does not cover <c>/plane-ab/</c>.</summary>
+    public UndoOptions Options { get; }
 
     /// <param name="live">Reads the present state of the cluster.</param>
     public static async Task<ControlPlaneUndo> FindAsync(UndoOptions options, KeyReader old, KeyReader live)
     {
-        var undo = new ControlPlaneUndo();
-        foreach (ControlPlane plane in await ControlPlane.OverlappingAsync(old, live, options.Prefix))
+        IReadOnlyList<ControlPlane> planes = await ControlPlane.OverlappingAsync(old, live, options.Prefix);
+        var named = new ControlPlane($"{options.Prefix.ToStringUtf8()}/");
+        if (!options.Prefix.IsEmpty && planes.Contains(named))
+            options = options with { Prefix = ByteString.CopyFromUtf8(named.Prefix) };
+        var undo = new ControlPlaneUndo(options);
+        foreach (ControlPlane plane in planes)
             undo._plans.Add(await RollbackPlan.BeginAsync(plane, options, old, live));
         return undo;
     }

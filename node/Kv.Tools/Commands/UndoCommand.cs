@@ -76,7 +76,7 @@ internal sealed class UndoCommand(JobCommand job, ArchiveSource source, TextWrit
         (var live, var compared) = (KeyReader.Of(session, 0, token), KeyReader.Of(session, options.Revision, token));
         ControlPlaneUndo planes = await ControlPlaneUndo.FindAsync(options, old, live);
         await new PrefixUndo(old, session, options)
-            .RunAsync(planes.TakeFromAsync(options.CompareAsync(old, compared)), report.Add, token);
+            .RunAsync(planes.TakeFromAsync(planes.Options.CompareAsync(old, compared)), report.Add, token);
         IReadOnlyList<LostObject> objects = await planes.PlanAsync();
         bool isComplete = false;
         try

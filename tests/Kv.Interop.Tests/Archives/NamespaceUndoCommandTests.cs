@@ -81,5 +81,19 @@ public sealed class NamespaceUndoCommandTests
         Assert.Equal(4, (await node.Kv.RangeAsync(new() { Key = Bytes("/"), RangeEnd = Bytes("0") })).Count);
     }
 
+    [Fact]
+    public async Task The_prefix_of_an_API_server_needs_no_slash_to_leave_out_a_longer_one()
+    {
+        await using ArchivedNode node = await ArchivedNode.StartAsync();
+        await node.PutAsync("/a/namespaces/kube-system", Alive);
+        long moment = await node.PutAsync("/a/namespaces/default", Alive);
+        await node.PutAsync("/a/secrets/default/s", Alive);
+        await node.UntilArchivedAsync(await node.PutAsync("/ab/secrets/default/s", Alive));
+
+        ProgramRun undo = await node.UndoAsync("--prefix=/a", "--delete-new", $"--to-revision={moment}");
+
+        Assert.Contains("\ndelete \"/a/secrets/default/s\"\n# 1 delete.", undo.MustSucceed().Output, Ordinal);
+    }
+
     private static ByteString Bytes(string text) => ByteString.CopyFromUtf8(text);
 }
