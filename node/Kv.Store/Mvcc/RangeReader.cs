@@ -19,6 +19,9 @@ internal ref struct RangeReader
     // part of the limit on responses, they refer to the rows instead, as other results do.
     private const int BuiltPart = 16;
 
+    // A sorted range does not know which keys it will return. Building this many costs about as much as fetching one.
+    private const int BuiltPerReturned = 4;
+
     // A per-thread buffer for index results, reused across reads.
     [ThreadStatic]
     private static List<KeyState>? _statesOfThread;
@@ -106,8 +109,9 @@ internal ref struct RangeReader
         using var counted = RangeReply.Rent();
         var reader = new RangeReader(space, point, at, request, counted);
         reader.Collect();
-        reader.Sort();
-        return [.. reader._states];
+        List<KeyState> states = reader._states;
+        return Array.ConvertAll(
+            RangeOrder.Of(CollectionsMarshal.AsSpan(states), request, point.View), place => states[place]);
     }
 
     /// <summary>Reads keys that <see cref="ReadOrder"/> returned. Their revision must still be readable.</summary>
@@ -285,17 +289,21 @@ internal ref struct RangeReader
 
     private readonly void ReadChosen()
     {
-        Collect();
-        Sort();
-
-        long limit = _request.Limit > 0 ? _request.Limit : long.MaxValue;
-        _reply.More = _states.Count > limit;
-        int kept = (int)Math.Min(_states.Count, limit);
-        for (int index = 0; index < kept; index++)
-            _reply.Slices.Add(Fetch(_view, _states[index], _request, _reply));
+        long limit = _request.Limit > 0 ? Math.Min(_request.Limit, int.MaxValue) : int.MaxValue;
+        List<ValueSlice>? built = _request.KeysOnly ? [] : null;
+        Collect(built, builtMax: limit * BuiltPerReturned);
+        int[] order = RangeOrder.Of(CollectionsMarshal.AsSpan(_states), _request, _view);
+        _reply.More = order.Length > limit;
+        foreach (int place in order.AsSpan(0, (int)Math.Min(order.Length, limit)))
+        {
+            bool isBuilt = place < built?.Count && built[place].Length > 0;
+            _reply.Slices.Add(isBuilt ? built![place] : Fetch(_view, _states[place], _request, _reply));
+        }
     }
 
-    private readonly void Collect()
+    /// <param name="built">Receives the keys-only results of the first keys, or an empty slice where the index cannot
+    /// give one.</param>
+    private readonly void Collect(List<ValueSlice>? built = null, long builtMax = 0)
     {
         long collectMax = CollectMax;
         var scan = new IndexScan(_request.Range);
@@ -307,8 +315,12 @@ internal ref struct RangeReader
                 while (budget > 0 && _index.MoveNext(ref scan, out IndexLeaf leaf, out int from, out int to))
                 {
                     budget -= to - from + 1;
-                    foreach (ref readonly KeySlot slot in leaf.Slots[from..to])
-                        CollectSlot(slot, collectMax);
+                    Span<KeySlot> slots = leaf.Slots;
+                    for (int position = from; position < to; position++)
+                    {
+                        if (TryCollect(slots[position], collectMax) && built?.Count < builtMax)
+                            built.Add(CanBuild(slots[position]) ? MakeFrom(leaf, position, _states[^1]) : default);
+                    }
                 }
             }
         }
@@ -317,65 +329,14 @@ internal ref struct RangeReader
         scan.Dispose();
     }
 
-    private readonly void CollectSlot(in KeySlot slot, long collectMax)
+    private readonly bool TryCollect(in KeySlot slot, long collectMax)
     {
         if (!_index.IsVisible(slot, _at, out KeyState state))
-            return;
+            return false;
         _reply.Count++;
-        if (_states.Count < collectMax && Passes(_request, state))
-            _states.Add(state);
-    }
-
-    private readonly void Sort()
-    {
-        if (_request.Target == SortTarget.Key)
-        {
-            if (_request.Order == SortOrder.Descend)
-                _states.Reverse();
-            return;
-        }
-
-        SortTarget target = _request.Target;
-        Reorder(static (view, state, target) => target switch
-        {
-            SortTarget.Version => new Ranked(state, state.Version, default),
-            SortTarget.Create => new Ranked(state, state.Created, default),
-            SortTarget.Mod => new Ranked(state, state.Modified.Main, default),
-            _ => new Ranked(state, 0, view.Find(state.Row)),
-        }, target);
-    }
-
-    // The sort is stable, so that all members return the same order.
-    private readonly void Reorder(Func<StoreView, KeyState, SortTarget, Ranked> rank, SortTarget target)
-    {
-        StoreView view = _view;
-        int direction = _request.Order == SortOrder.Descend ? -1 : 1;
-        var ranked = new (Ranked Rank, int Place)[_states.Count];
-        for (int index = 0; index < ranked.Length; index++)
-            ranked[index] = (rank(view, _states[index], target), index);
-
-        Array.Sort(ranked, (left, right) =>
-        {
-            int order = left.Rank.CompareTo(right.Rank, view);
-            return order != 0 ? direction * order : left.Place.CompareTo(right.Place);
-        });
-        for (int index = 0; index < ranked.Length; index++)
-            _states[index] = ranked[index].Rank.State;
-    }
-
-    private readonly record struct Ranked(KeyState State, long Number, ValueSlice Row)
-    {
-        public int CompareTo(in Ranked other, StoreView view)
-        {
-            if (Row.Length == 0)
-                return Number.CompareTo(other.Number);
-            return ValueOf(view, Row).SequenceCompareTo(ValueOf(view, other.Row));
-        }
-
-        private static ReadOnlySpan<byte> ValueOf(StoreView view, in ValueSlice row)
-        {
-            KeyValueView.TryRead(view.Read(row), out KeyValueView keyValue);
-            return keyValue.Value;
-        }
+        if (_states.Count >= collectMax || !Passes(_request, state))
+            return false;
+        _states.Add(state);
+        return true;
     }
 }
