@@ -79,8 +79,9 @@ internal sealed class StoreMaintenance(
     public async Task<uint> HashAsync(CancellationToken cancellationToken)
     {
         long start = Stopwatch.GetTimestamp();
-        using ReadTransaction read = await BeginReadAsync();
-        uint hash = await StoreScans.RunAsync(() => BackendHash.Compute(read, cancellationToken), cancellationToken);
+        await CommitAsync();
+        uint hash = await StoreScans.RunAsync(
+            () => BackendHash.Compute(store.Backend, cancellationToken), cancellationToken);
         diagnostics.Metrics.Mvcc.Hash.ObserveSince(start);
         return hash;
     }

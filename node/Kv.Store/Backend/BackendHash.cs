@@ -7,16 +7,30 @@ namespace Kv.Store;
 /// that normally differ between members are skipped.</summary>
 public static class BackendHash
 {
-    public static uint Compute(ReadTransaction read, CancellationToken cancellation = default)
+    /// <summary>Hashes what the backend has committed.</summary>
+    public static uint Compute(Backend backend, CancellationToken cancellation = default)
+    {
+        StoreView view = backend.Hold();
+        try
+        {
+            return Compute(view.Pages, cancellation);
+        }
+        finally
+        {
+            Backend.Release(view);
+        }
+    }
+
+    private static uint Compute(PinnedPages pages, CancellationToken cancellation)
     {
         uint hash = 0;
-        Cursor buckets = read.Root.OpenCursor();
+        Cursor buckets = pages.Read.Root.OpenCursor();
         for (bool isThere = buckets.SeekFirst(); isThere; isThere = buckets.Next())
         {
             hash = Crc32C.Append(hash, buckets.Key);
             if (buckets.Key.SequenceEqual(StoreBuckets.Name(StoreBucket.Key)))
             {
-                hash = FoundRows.Read(read, cancellation).Aggregate(hash, static (crc, row) => row.AppendTo(crc));
+                hash = FoundRows.List(pages, cancellation).AppendTo(hash, upTo: long.MaxValue, skipped: []);
                 continue;
             }
 

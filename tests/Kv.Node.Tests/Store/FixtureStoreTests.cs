@@ -110,11 +110,7 @@ public sealed class FixtureStoreTests
 
         public MvccStore Store { get; }
 
-        public uint Hash()
-        {
-            using ReadTransaction read = Backend.BeginRead();
-            return BackendHash.Compute(read);
-        }
+        public uint Hash() => BackendHash.Compute(Backend);
 
         public void Settle()
         {

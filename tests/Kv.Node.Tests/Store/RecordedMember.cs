@@ -127,11 +127,7 @@ internal sealed class RecordedMember : IDisposable
                 .Select(alarm => (alarm.MemberID, (string?)alarm.Alarm.ToString().ToUpperInvariant())));
     }
 
-    public void CheckHash(Backend backend)
-    {
-        using ReadTransaction read = backend.BeginRead();
-        Assert.Equal(MaintenanceHash, BackendHash.Compute(read));
-    }
+    public void CheckHash(Backend backend) => Assert.Equal(MaintenanceHash, BackendHash.Compute(backend));
 
     private void CheckHashes(MvccStore store, long current)
     {

@@ -100,10 +100,9 @@ internal sealed class ConvergenceCheck(SimulatedWorld world, Cluster cluster, Me
     {
         StoreParts store = process.Member.Store;
         KvError error = store.Kv.HashKv(0, out KeyValueHash hash);
-        using ReadTransaction read = store.Backend.BeginRead();
         return $"index {store.Backend.ConsistentIndex}, revision {store.Kv.CurrentRevision}, compacted "
-            + $"{store.Kv.CompactRevision}, keys {error} {hash.Hash:x8}, file {BackendHash.Compute(read):x8}, "
-            + $"state {process.ReportStates().Hashes[^1].Hash:x8}";
+            + $"{store.Kv.CompactRevision}, keys {error} {hash.Hash:x8}, "
+            + $"file {BackendHash.Compute(store.Backend):x8}, state {process.ReportStates().Hashes[^1].Hash:x8}";
     }
 
     private static string Describe(Host host) => host.Process is { } process
