@@ -19,15 +19,15 @@ internal sealed class LongReadLane : TaskScheduler
 
     public static LongReadLane Shared { get; } = new();
 
-    /// <summary>Returns the sorted keys of a lease, or none if it is missing. A long list is sorted in the lane.
-    /// </summary>
+    /// <summary>Returns the keys of a lease, or none if it is missing. A long list is made in the lane, and is not
+    /// sorted, because that would take most of the call's time. etcd sorts no such list.</summary>
     public static async ValueTask<byte[][]> ListKeysAsync(
         LeaseStore leases, long id, object owner, CancellationToken cancellationToken)
     {
         bool isLong = leases.CountKeys(id) > RequestCost.QuickKeysMax;
         return isLong ? await Shared.RunAsync(List, owner, cancellationToken) : List();
 
-        byte[][] List() => leases.TryGetKeys(id, out byte[][]? keys) ? keys : [];
+        byte[][] List() => leases.TryGetKeys(id, out byte[][]? keys, sorts: !isLong) ? keys : [];
     }
 
     /// <summary>Skips the read if it is cancelled while it waits. Continuations run on the thread pool.</summary>

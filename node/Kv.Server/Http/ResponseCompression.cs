@@ -10,6 +10,9 @@ internal static class ResponseCompression
     private const string Gzip = "gzip";
     private const string Accepted = "Accept-Encoding";
 
+    // Metrics are so repetitive that higher levels save few bytes.
+    private static readonly ZLibCompressionOptions Quick = new() { CompressionLevel = 2 };
+
     public static async ValueTask<PlainResponse> ApplyAsync(PlainRequest request, PlainResponse response)
     {
         if (!request.Header(Accepted).Split(',').Any(AllowsGzip))
@@ -18,7 +21,7 @@ internal static class ResponseCompression
         // The lane limits how many compressors, with their native memory, exist at once.
         await BulkLane.Shared;
         using var packed = new MemoryStream();
-        using (var gzip = new GZipStream(packed, CompressionLevel.Optimal))
+        using (var gzip = new GZipStream(packed, Quick))
             gzip.Write(response.Body.Span);
         return (response with { Body = packed.ToArray() }).With("Content-Encoding", Gzip).With("Vary", Accepted);
     }

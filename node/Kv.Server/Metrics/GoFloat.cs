@@ -7,9 +7,6 @@ namespace Kv.Server.Metrics;
 /// <c>+Inf</c>. Go never uses an exponent for integer types, such as bucket counts.</summary>
 internal static class GoFloat
 {
-    private const int ExponentMin = -4;
-    private const int ExponentEnd = 6;
-
     public static string Format(double value)
     {
         if (double.IsNaN(value))
@@ -18,6 +15,10 @@ internal static class GoFloat
             return value > 0 ? "+Inf" : "-Inf";
         if (value == 0)
             return "0";
+
+        // In this range, neither Go nor .NET uses an exponent.
+        if (Math.Abs(value) is >= 1e-4 and < 1e6)
+            return value.ToString("R", CultureInfo.InvariantCulture);
 
         // "R" gives the shortest digits that round-trip (at most 17), in either fixed or scientific notation.
         string text = Math.Abs(value).ToString("R", CultureInfo.InvariantCulture);
@@ -28,24 +29,15 @@ internal static class GoFloat
         int leadingZeros = digits.Length - digits.TrimStart('0').Length;
         int exponent = (point < 0 ? parts[0].Length : point) - leadingZeros - 1 + shift;
         digits = digits.Trim('0');
-        return (value < 0 ? "-" : "") + Place(digits, exponent);
+        return (value < 0 ? "-" : "") + Scientific(digits, exponent);
     }
 
     /// <param name="digits">The significant digits, without leading or trailing zeros.</param>
     /// <param name="exponent">The power of ten, with the decimal point after the first digit.</param>
-    private static string Place(string digits, int exponent)
+    private static string Scientific(string digits, int exponent)
     {
-        if (exponent is < ExponentMin or >= ExponentEnd)
-        {
-            string fraction = digits.Length > 1 ? "." + digits[1..] : "";
-            string sign = exponent < 0 ? "-" : "+";
-            return string.Create(
-                CultureInfo.InvariantCulture, $"{digits[0]}{fraction}e{sign}{Math.Abs(exponent):00}");
-        }
-
-        if (exponent < 0)
-            return "0." + new string('0', -exponent - 1) + digits;
-        int whole = exponent + 1;
-        return digits.Length <= whole ? digits.PadRight(whole, '0') : $"{digits[..whole]}.{digits[whole..]}";
+        string fraction = digits.Length > 1 ? "." + digits[1..] : "";
+        string sign = exponent < 0 ? "-" : "+";
+        return string.Create(CultureInfo.InvariantCulture, $"{digits[0]}{fraction}e{sign}{Math.Abs(exponent):00}");
     }
 }

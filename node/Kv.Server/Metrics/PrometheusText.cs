@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
+using System.Text.Unicode;
 
 namespace Kv.Server.Metrics;
 
@@ -15,7 +16,7 @@ public sealed class PrometheusText : IMetricVisitor
     /// <summary>The content type that etcd 3.7 returns by default.</summary>
     public const string ContentType = "text/plain; version=0.0.4; charset=utf-8; escaping=underscores";
 
-    private readonly ArrayBufferWriter<byte> _output = new(64 * 1024);
+    private readonly ArrayBufferWriter<byte> _output = new(256 * 1024);
     private MetricFamily? _headed;
 
     private PrometheusText()
@@ -66,8 +67,14 @@ public sealed class PrometheusText : IMetricVisitor
         });
     }
 
-    private void Line(string name, string suffix, string labels, string value) =>
-        Append(labels.Length == 0 ? $"{name}{suffix} {value}\n" : $"{name}{suffix}{{{labels}}} {value}\n");
+    private void Line(string name, string suffix, string labels, string value)
+    {
+        (string open, string close) = labels.Length == 0 ? ("", "") : ("{", "}");
+        int charsMax = name.Length + suffix.Length + labels.Length + value.Length + "{} \n".Length;
+        Span<byte> line = _output.GetSpan(Encoding.UTF8.GetMaxByteCount(charsMax));
+        Invariant.Require(Utf8.TryWrite(line, $"{name}{suffix}{open}{labels}{close} {value}\n", out int bytes));
+        _output.Advance(bytes);
+    }
 
     private void Append(string text) => Encoding.UTF8.GetBytes(text, _output);
 

@@ -83,22 +83,23 @@ public sealed class LeaseStore : ILeaseAttachments
     /// <summary>Returns 0 for a missing lease. Thread-safe.</summary>
     public int CountKeys(long id) => _leases.TryGetValue(id, out Lease? lease) ? lease.KeyCount : 0;
 
-    /// <summary>Gets a lease's keys in sorted order. Thread-safe, but outside the apply thread the result may become
-    /// stale immediately.</summary>
-    public bool TryGetKeys(long id, [NotNullWhen(true)] out byte[][]? sortedKeys)
+    /// <summary>Gets a lease's keys. Thread-safe, but outside the apply thread the result may become stale
+    /// immediately.</summary>
+    public bool TryGetKeys(long id, [NotNullWhen(true)] out byte[][]? keys, bool sorts = true)
     {
-        sortedKeys = null;
+        keys = null;
         if (!_leases.TryGetValue(id, out Lease? lease))
             return false;
         lock (_keysLock)
         {
-            sortedKeys = new byte[lease.IsRevoked ? 0 : lease.KeyCount][];
+            keys = new byte[lease.IsRevoked ? 0 : lease.KeyCount][];
             int number = lease.FirstKey;
-            for (int index = sortedKeys.Length - 1; index >= 0; index--)
-                sortedKeys[index] = _keys.Next(ref number);
+            for (int index = keys.Length - 1; index >= 0; index--)
+                keys[index] = _keys.Next(ref number);
         }
 
-        Array.Sort(sortedKeys, static (left, right) => left.AsSpan().SequenceCompareTo(right));
+        if (sorts)
+            Array.Sort(keys, static (left, right) => left.AsSpan().SequenceCompareTo(right));
         return true;
     }
 
