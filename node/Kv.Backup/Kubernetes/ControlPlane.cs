@@ -1,5 +1,6 @@
 using System.Text;
 using Google.Protobuf;
+using Grpc.Core;
 using Kv.Primitives;
 
 namespace Kv.Backup;
@@ -35,13 +36,23 @@ public sealed record ControlPlane(string Prefix)
         string text = prefix.ToStringUtf8();
         IEnumerable<ControlPlane> around =
             text.Index().Where(each => each.Item == '/').Select(each => new ControlPlane(text[..(each.Index + 1)]));
-
-        // The user may have no right to read the running cluster outside the prefix.
         List<ControlPlane> found =
         [
             .. await WithLandmarksAsync(around.Concat(await SearchAsync(old, prefix)), old),
             .. await WithLandmarksAsync(await SearchAsync(live, prefix), live),
         ];
+        foreach (ControlPlane plane in around.Except(found).ToArray())
+        {
+            try
+            {
+                found.AddRange(await WithLandmarksAsync([plane], live));
+            }
+            catch (RpcException fault) when (fault.StatusCode == StatusCode.PermissionDenied)
+            {
+                // The user may read only the prefix.
+            }
+        }
+
         return [.. found.Distinct().OrderByDescending(each => each.Prefix.Length)];
     }
 

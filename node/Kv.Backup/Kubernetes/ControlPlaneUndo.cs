@@ -16,14 +16,21 @@ public sealed class ControlPlaneUndo
     /// <c>/plane-a</c> does not cover <c>/plane-ab/</c>.</summary>
     public UndoOptions Options { get; }
 
+    /// <summary>The control planes that have keys with the prefix.</summary>
+    public IReadOnlyList<ControlPlane> Planes { get; private init; } = [];
+
     /// <param name="live">Reads the present state of the cluster.</param>
     public static async Task<ControlPlaneUndo> FindAsync(UndoOptions options, KeyReader old, KeyReader live)
     {
         IReadOnlyList<ControlPlane> planes = await ControlPlane.OverlappingAsync(old, live, options.Prefix);
         var named = new ControlPlane($"{options.Prefix.ToStringUtf8()}/");
         if (!options.Prefix.IsEmpty && planes.Contains(named))
+        {
             options = options with { Prefix = ByteString.CopyFromUtf8(named.Prefix) };
-        var undo = new ControlPlaneUndo(options);
+            planes = await ControlPlane.OverlappingAsync(old, live, options.Prefix);
+        }
+
+        var undo = new ControlPlaneUndo(options) { Planes = planes };
         foreach (ControlPlane plane in planes)
             undo._plans.Add(await RollbackPlan.BeginAsync(plane, options, old, live));
         return undo;

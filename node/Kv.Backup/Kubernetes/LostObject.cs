@@ -72,6 +72,10 @@ public sealed class LostObject
     /// <summary>The volume of a claim, if the running cluster lacks it.</summary>
     internal string? MissingVolume { get; set; }
 
+    /// <summary>Whether the object's status is separate from what users write. Set only for a key that exists.
+    /// </summary>
+    internal bool HasStatus { get; init; }
+
     internal bool IsPut => Fate is UndoAction.Create or UndoAction.Update;
 
     internal bool WillExist => IsPut || Incarnation > 0;

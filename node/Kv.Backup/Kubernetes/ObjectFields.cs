@@ -1,4 +1,4 @@
-using System.Runtime.InteropServices;
+using System.Buffers;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
@@ -11,6 +11,9 @@ namespace Kv.Backup;
 /// field is named by both its number and its name.</summary>
 internal readonly struct ObjectFields
 {
+    /// <summary>Allows as many levels as Go does.</summary>
+    public static readonly JsonDocumentOptions Deep = new() { MaxDepth = 10_000 };
+
     private static readonly Dictionary<int, string> Intent = new()
     {
         [5] = "uid",
@@ -48,6 +51,9 @@ internal readonly struct ObjectFields
     /// <summary>The encoded part; empty if the object is stored as JSON.</summary>
     public ReadOnlyMemory<byte> Protobuf => _protobuf;
 
+    /// <summary>The start of the annotation in which a Deployment's controller counts its rollouts.</summary>
+    private static ReadOnlySpan<byte> RevisionEntry => "\n\u0021deployment.kubernetes.io/revision"u8;
+
     /// <summary>Returns null if the value is encrypted, or in another format.</summary>
     public static ObjectFields? Of(ByteString value)
     {
@@ -57,7 +63,7 @@ internal readonly struct ObjectFields
         try
         {
             return value.Span.StartsWith("{"u8)
-                ? new ObjectFields(default, JsonElement.Parse(value.Span, new() { MaxDepth = 10_000 }))
+                ? new ObjectFields(default, JsonElement.Parse(value.Span, Deep))
                 : null;
         }
         catch (JsonException)
@@ -72,23 +78,26 @@ internal readonly struct ObjectFields
     public static bool IsObject(ByteString value) =>
         value.Span.StartsWith("k8s\0"u8) || value.Span.StartsWith("k8s:enc:"u8) || Of(value) is { Uid: not "" };
 
-    /// <summary>Hashes what users have asked of an object. That leaves out the status, which controllers write.
-    /// </summary>
-    public static UInt128 IntentOf(string resource, ByteString value)
+    /// <summary>Hashes what users have asked of an object, without what controllers write.</summary>
+    /// <param name="hasStatus">Whether the object's status is separate from its content.</param>
+    public static UInt128 IntentOf(ByteString value, bool hasStatus)
     {
-        if (Of(value) is not { } fields || (fields._json is null && !Resources.HasStatus(resource)))
+        if (Of(value) is not { } fields || (fields._json is null && !hasStatus))
             return BitConverter.ToUInt128(SHA256.HashData(value.Span));
-        ObjectFields metadata = fields.Metadata;
         IEnumerable<ObjectFields> content = fields._json is { } json
-            ? json.EnumerateObject().Where(each => each.Name is not ("metadata" or "status"))
+            ? json.EnumerateObject().Where(each => each.Name != "metadata" && !(hasStatus && each.Name == "status"))
                 .Select(each => new ObjectFields(default, each.Value))
             : [fields.Spec];
+        IEnumerable<ObjectFields> metadata = Intent.SelectMany(each => fields.Metadata.All(each.Key, each.Value))
+            .Where(each => !each._protobuf.Span.StartsWith(RevisionEntry));
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        hash.AppendData(BitConverter.GetBytes(metadata.Number(7, "generation")));
-        foreach (ObjectFields part in content.Concat(Intent.SelectMany(each => metadata.All(each.Key, each.Value))))
-            hash.AppendData(part._json is { } raw ? JsonMarshal.GetRawUtf8Value(raw) : part._protobuf.Span);
+        foreach (ObjectFields part in content.Concat(metadata))
+            hash.AppendData(part._json is { } raw ? Reencode(raw) : part._protobuf.Span);
         return BitConverter.ToUInt128(hash.GetCurrentHash());
     }
+
+    public bool HasLabel(string key) =>
+        Metadata.All(11, "labels").Exists(each => each._json is null ? each.Text(1, "") == key : each.Has(0, key));
 
     /// <summary>Returns an empty part if the field is missing.</summary>
     public ObjectFields Part(int number, string name) => All(number, name).FirstOrDefault();
@@ -136,6 +145,15 @@ internal readonly struct ObjectFields
         return Property(name) is { ValueKind: JsonValueKind.Number } json && json.TryGetInt64(out long value)
             ? value
             : 0;
+    }
+
+    // An API server and an undo escape different characters.
+    private static ReadOnlySpan<byte> Reencode(JsonElement json)
+    {
+        var bytes = new ArrayBufferWriter<byte>();
+        using (var writer = new Utf8JsonWriter(bytes, new() { MaxDepth = Deep.MaxDepth }))
+            json.WriteTo(writer);
+        return bytes.WrittenSpan;
     }
 
     private JsonElement? Property(string name) =>

@@ -6,6 +6,7 @@ namespace Kv.Backup;
 /// its owners.</summary>
 internal sealed class ObjectRules(ControlPlane plane, StorageOwners storage, KeyReader old, KeyReader live)
 {
+    private readonly Dictionary<string, bool> _hasStatus = [];
     private Dictionary<string, ObjectName?>? _addressHolders;
 
     /// <summary>Whether the user wants a resource back that normally follows the present, such as the nodes.</summary>
@@ -54,9 +55,21 @@ internal sealed class ObjectRules(ControlPlane plane, StorageOwners storage, Key
         ("endpointslices", [{ Kind: "Service" } owner]) => await HasSelectorAsync(lost.Namespace, owner.Name),
         ("endpointslices", [{ Kind: "Endpoints" }]) => true,
         ("endpointslices", _) => value is null || (lost.Namespace, lost.Name) == ("default", "kubernetes"),
+        (Resources.ApiServices, _) => value?.HasLabel("kube-aggregator.kubernetes.io/automanaged") == true,
         (Resources.Endpoints, _) => await HasSelectorAsync(lost.Namespace, lost.Name),
         _ => Resources.IsObserved(lost.Resource) && !IsAskedFor(lost.Resource),
     };
+
+    /// <summary>Whether the status of a resource's objects is separate from what users write.</summary>
+    public async Task<bool> HasStatusAsync(string resource)
+    {
+        if (_hasStatus.TryGetValue(resource, out bool known))
+            return known;
+        KeyValue? definition = await live.GetAsync(plane.KeyOf(Resources.DefinitionOf(resource)));
+        ObjectFields spec = (definition is null ? null : ObjectFields.Of(definition.Value))?.Spec ?? default;
+        return _hasStatus[resource] = Resources.HasStatus(resource)
+            || spec.All(0, "versions").Append(spec).Any(each => each.Part(0, "subresources").Has(0, "status"));
+    }
 
     /// <summary>Decides about an object whose key exists in the running cluster.</summary>
     public static (UndoAction Fate, string? Note) Compare(LostObject lost, KeyValue stored, KeyValue now)
@@ -131,8 +144,8 @@ internal sealed class ObjectRules(ControlPlane plane, StorageOwners storage, Key
         {
             if (_addressHolders.GetValueOrDefault(address) is { } holder && plane.KeyOf(holder) != lost.Key)
             {
-                return $"the Service {holder.Namespace}/{holder.Name} has taken its {address}; create it again, or "
-                    + "delete that Service and run the undo again";
+                return $"the Service {holder.Namespace}/{holder.Name} has taken its {address}; run the undo again "
+                    + "once that Service is deleted, or create this one anew";
             }
         }
 

@@ -128,7 +128,7 @@ public sealed class ObjectWriter(
     private bool TryFollow(LostObject lost, KeyValue now)
     {
         if (now.ModRevision == lost.Compared.Revision
-            || ObjectFields.IntentOf(lost.Resource, now.Value) != lost.Compared.Intent
+            || ObjectFields.IntentOf(now.Value, lost.HasStatus) != lost.Compared.Intent
             || _attempts.AddOrUpdate(lost, 1, (_, count) => count + 1) > AttemptsMax)
         {
             return false;
@@ -183,8 +183,10 @@ public sealed class ObjectWriter(
         foreach (LostObject lost in batch)
         {
             ByteString value = (await old.GetAsync(lost.Key))!.Value;
-            if (lost.Resource == Resources.CronJobs)
-                value = CronJobs.Resume(value, (await live.GetAsync(lost.Key))?.Value, TimeProvider.System.GetUtcNow());
+            if (lost is { HasStatus: true, Incarnation: > 0 } && await live.GetAsync(lost.Key) is { } now)
+                value = ObjectStatus.Keep(value, now.Value);
+            else if (lost.Resource == Resources.CronJobs)
+                value = ObjectStatus.OfRun(value, TimeProvider.System.GetUtcNow());
             request.Compare.Add(IsAt(lost.Key, lost.Compared.Revision));
             request.Success.Add(new RequestOp { RequestPut = new PutRequest { Key = lost.Key, Value = value } });
         }

@@ -13,6 +13,7 @@ internal static class Resources
     public const string SnapshotContents = "snapshot.storage.k8s.io/volumesnapshotcontents";
     public const string StatefulSets = "statefulsets";
     public const string CronJobs = "cronjobs";
+    public const string ApiServices = "apiregistration.k8s.io/apiservices";
     public const string Nodes = "minions";
 
     private static readonly HashSet<string> Passive =
@@ -31,7 +32,7 @@ internal static class Resources
     [
         Namespaces, Claims, Volumes, Services, StatefulSets, "deployments", "replicasets", "daemonsets", "controllers",
         "jobs", CronJobs, "pods", "ingress", "horizontalpodautoscalers", "poddisruptionbudgets", "resourcequotas",
-        "flowschemas", "prioritylevelconfigurations", "apiregistration.k8s.io/apiservices", Nodes,
+        "flowschemas", "prioritylevelconfigurations", ApiServices, Nodes, Definitions,
     ];
 
     /// <summary>The resources whose objects stand for stored data, which their deletion can delete too.</summary>
@@ -41,7 +42,7 @@ internal static class Resources
     /// </summary>
     public static bool IsObserved(string resource) => Observed.Contains(resource);
 
-    /// <summary>Whether the protobuf of this resource consists of metadata, a spec and a status.</summary>
+    /// <summary>Whether the objects of a built-in resource consist of metadata, a spec and a status.</summary>
     public static bool HasStatus(string resource) => WithStatus.Contains(resource);
 
     /// <summary>Whether objects of this resource start nothing, but workloads and operators need them.</summary>

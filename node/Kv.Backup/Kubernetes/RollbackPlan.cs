@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Kv.Primitives;
 using Mvccpb;
 
 namespace Kv.Backup;
@@ -35,7 +36,15 @@ internal sealed class RollbackPlan
     {
         // Kubernetes never deletes this namespace. If it was deleted, a client of the store has deleted the keys.
         ByteString landmark = plane.KeyOf(Resources.Namespaces, "kube-system");
-        bool wasWiped = landmark.Span.StartsWith(options.Prefix.Span) && await old.GetAsync(landmark) is { } then
+        KeyValue? then = await old.GetAsync(landmark);
+        if (then is null && options.DeletesNew)
+        {
+            throw new CommandFailedException(
+                $"the control plane {plane.Prefix} did not exist at that moment, so --delete-new would delete all its "
+                + "objects; name a later moment, or another prefix");
+        }
+
+        bool wasWiped = landmark.Span.StartsWith(options.Prefix.Span) && then is not null
             && (await live.GetAsync(landmark) is not { } now
                 || ObjectFields.Of(now.Value)?.Uid != ObjectFields.Of(then.Value)?.Uid);
         return new RollbackPlan(plane, options, old, live, wasWiped);
@@ -57,9 +66,11 @@ internal sealed class RollbackPlan
         }
 
         var fields = ObjectFields.Of((then ?? now).Value);
+        bool hasStatus = await _rules.HasStatusAsync(name.Resource);
         var lost = new LostObject(then ?? now, name, fields)
         {
-            Compared = (now.ModRevision, ObjectFields.IntentOf(name.Resource, now.Value)),
+            HasStatus = hasStatus,
+            Compared = (now.ModRevision, ObjectFields.IntentOf(now.Value, hasStatus)),
         };
         (UndoAction fate, string? note) =
             then is null ? await DecideNewAsync(lost, fields) : await DecideChangedAsync(lost, then, fields, now);
@@ -86,8 +97,14 @@ internal sealed class RollbackPlan
             [.. _earlier.Where(each => each is { Resource: Resources.Volumes, IsPut: true }).Select(each => each.Name)];
         foreach (LostObject claim in _earlier.Where(each => each.IsPut && volumes.Contains(each.MissingVolume)))
             claim.Decide(claim.Fate, note: null);
-        foreach (LostObject node in _earlier.Where(each => each is { Resource: Resources.Nodes, WillExist: false }))
-            node.Decide(UndoAction.Withheld, "its machine may be gone; if not, undo with this key as the prefix");
+        foreach (LostObject lost in _earlier.Where(each => each is { Fate: UndoAction.Left, WillExist: false }))
+        {
+            if (lost.Resource == Resources.Nodes)
+                lost.Decide(UndoAction.Withheld, "its machine may be gone; if not, undo with this key as the prefix");
+            if (lost.Resource == Resources.Namespaces)
+                lost.Decide(UndoAction.Withheld, "its deletion had begun at that moment; use --kubernetes-namespace");
+        }
+
         return [.. _earlier, .. _newer];
     }
 
@@ -134,7 +151,7 @@ internal sealed class RollbackPlan
         (UndoAction Fate, string? Note) present = ObjectRules.Compare(lost, then, now);
         (UndoAction Fate, string? Note) back = await _rules.DecideAsync(lost, then, fields, now: null);
         bool isSame = lost is { Incarnation: > 0, IsReplaced: false };
-        bool isUnchanged = ObjectFields.IntentOf(lost.Resource, then.Value) == lost.Compared.Intent;
+        bool isUnchanged = ObjectFields.IntentOf(then.Value, lost.HasStatus) == lost.Compared.Intent;
         if (back.Fate == UndoAction.Left || lost.Resource == "pods"
             || (isSame && (isUnchanged || FollowsOwner(lost) || lost.Resource == "jobs")))
         {
@@ -151,7 +168,8 @@ internal sealed class RollbackPlan
             return back;
         if (!isSame && await FindReasonToKeepAsync(lost, ObjectFields.Of(now.Value)) is { } reason)
             return (UndoAction.Withheld, $"a new object has its name, and {reason}");
-        return (UndoAction.Update, back.Note);
+        bool replaces = !isSame && lost.Uid is not null;
+        return (UndoAction.Update, replaces ? "a new object has its name, and is deleted first" : back.Note);
     }
 
     /// <summary>Returns why the key of the present object must not be deleted; null if it may.</summary>

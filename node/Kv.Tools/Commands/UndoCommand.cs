@@ -89,6 +89,15 @@ internal sealed class UndoCommand(JobCommand job, ArchiveSource source, TextWrit
         {
             report.Add(objects.Where(each => isComplete || each.IsWritten));
         }
+
+        if (planes.Planes is [_, _, ..] several)
+            report.Note($"The prefix covers several control planes: {string.Join(", ", several.Select(PrefixOf))}");
+        if (!report.HasKeys && !await HasKeysAsync(old) && !await HasKeysAsync(compared))
+            report.Note("No key has this prefix, and none had it at that moment. Check the prefix.");
+
+        static string PrefixOf(ControlPlane plane) => plane.Prefix;
+        ValueTask<bool> HasKeysAsync(KeyReader store) =>
+            store.ListAsync(options.Prefix, keysOnly: true).AnyAsync(token);
     }
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken token)

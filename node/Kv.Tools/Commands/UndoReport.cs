@@ -34,6 +34,10 @@ internal sealed class UndoReport(TextWriter output, string? format)
     public bool HasConflicts =>
         _counts.Keys.Any(each => each is UndoAction.Conflict or UndoAction.TooLarge or UndoAction.Vanished);
 
+    public bool HasKeys => _counts.Count > 0;
+
+    public void Note(string text) => Print([], _isJson ? text : $"# {text}");
+
     public void Begin(RestorePoint point) =>
         output.WriteLine(_isJson ? $"{{\"point\":{SnapshotJson.Of(point)}}}" : $"# back to {SnapshotJson.Of(point)}");
 

@@ -93,6 +93,7 @@ public sealed class NamespaceUndoCommandTests
         ProgramRun undo = await node.UndoAsync("--prefix=/a", "--delete-new", $"--to-revision={moment}");
 
         Assert.Contains("\ndelete \"/a/secrets/default/s\"\n# 1 delete.", undo.MustSucceed().Output, Ordinal);
+        Assert.Contains("No key has", (await node.UndoAsync("--prefix=a", $"--to-revision={moment}")).Output, Ordinal);
     }
 
     private static ByteString Bytes(string text) => ByteString.CopyFromUtf8(text);

@@ -1,4 +1,5 @@
 using Kv.Backup;
+using Kv.Primitives;
 using static Kv.Backup.UndoAction;
 
 namespace Kv.Node.Tests.Kubernetes;
@@ -13,6 +14,7 @@ public sealed class RollbackPlanTests
     private const string Finalized = """{"metadata":{"uid":"new","finalizers":["a"]}}""";
     private const string WithAddress = """{"spec":{"clusterIP":"1"}}""";
     private const string Retained = """{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}""";
+    private const string Managed = """{"metadata":{"labels":{"kube-aggregator.kubernetes.io/automanaged":"true"}}}""";
     private const string Web = "deployments/shop/web";
     private const string Set = "statefulsets/shop/my-db";
     private const string Secret = "secrets/shop/a";
@@ -48,6 +50,9 @@ public sealed class RollbackPlanTests
     [InlineData("serviceaccounts/shop/default", One, NewUid, Present)]
     [InlineData("services/specs/shop/a", """{"spec":{"clusterIP":"1"},"a":1}""", WithAddress, Update)]
     [InlineData("namespaces/new", null, One, Withheld)]
+    [InlineData("namespaces/old", Deleting, null, Withheld)]
+    [InlineData("apiregistration.k8s.io/apiservices/a", Managed, null, Left)]
+    [InlineData("apiregistration.k8s.io/apiservices/a", One, null, Create)]
     [InlineData("apiextensions.k8s.io/customresourcedefinitions/a", null, One, Withheld)]
     [InlineData("apiextensions.k8s.io/customresourcedefinitions/a", One, Two, Withheld)]
     [InlineData(Claim, null, One, Withheld)]
@@ -69,7 +74,7 @@ public sealed class RollbackPlanTests
 
         LostObject lost = Assert.Single(await RollBackAsync(live));
 
-        Assert.Equal((fate, fate == Withheld), (lost.Fate, lost.Note is not null));
+        Assert.Equal((fate, fate == Withheld || (fate, now) == (Update, NewUid)), (lost.Fate, lost.Note is not null));
         Assert.Equal(expected[name]?.Value, live[name]?.Value);
     }
 
@@ -186,7 +191,34 @@ public sealed class RollbackPlanTests
 
         await RollBackAsync(live);
 
-        Assert.Contains($"\"old\",\"status\":{{\"lastScheduleTime\":\"{year}", live[Job]!.Value.ToStringUtf8());
+        Assert.Contains("\"old\"", live[Job]!.Value.ToStringUtf8());
+        Assert.Contains($"\"status\":{{\"lastScheduleTime\":\"{year}", live[Job]!.Value.ToStringUtf8());
+    }
+
+    [Theory]
+    [InlineData("""{"spec":{"versions":[{"subresources":{"status":{}}}]}}""", """generation":3.*size":9""")]
+    [InlineData("{}", """generation":1.*size":1""")]
+    public async Task An_operator_sees_an_update_as_an_edit(string definition, string pattern)
+    {
+        _old.Put("apiextensions.k8s.io/customresourcedefinitions/databases.example.com", definition);
+        ObjectStore live = _old.Copy().Put(Database, """{"metadata":{"generation":2},"spec":9,"status":{"size":9}}""");
+        _old.Put(Database, """{"metadata":{"generation":1},"spec":"<\u00e4>","status":{"size":1}}""");
+
+        await RollBackAsync(live);
+
+        Assert.Matches(pattern, live[Database]!.Value.ToStringUtf8());
+        Assert.DoesNotContain(await _old.PlanRollbackAsync(live), each => each.Fate == Update);
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("persistentvolumeclaims/")]
+    public async Task A_control_plane_is_not_taken_back_to_before_its_start(string within)
+    {
+        var refusal = await Assert.ThrowsAsync<CommandFailedException>(
+            () => new ObjectStore().PlanRollbackAsync(_old.Put(Claim), within: within));
+
+        Assert.Contains("did not exist at that moment", refusal.Message);
     }
 
     [Fact]
@@ -262,7 +294,8 @@ public sealed class RollbackPlanTests
         await _old.WriteAsync(plan, live);
 
         Assert.Equal((changed, added, Delete), (FateOf(plan, "web"), FateOf(plan, "my-db"), FateOf(plan, "collected")));
-        Assert.Equal((changed == Update, added == Delete), (_old[Web]!.Value == live[Web]!.Value, live[Set] is null));
+        bool isBack = live[Web]!.Value.ToStringUtf8().Contains("\"replicas\":1", StringComparison.Ordinal);
+        Assert.Equal((changed == Update, added == Delete), (isBack, live[Set] is null));
     }
 
     [Fact]

@@ -86,6 +86,7 @@ public sealed class HostedPlaneTests : IAsyncLifetime
     [
         "moment=$(now); in_plane plane-a make_mistakes; in_plane plane-b kubectl create configmap later",
         $"{Undo} --prefix /plane-a/ --delete-new --to $moment",
+        $"{Undo} --prefix /plane-a --delete-new --to $moment | tee again; grep -q 'Nothing to write' again",
         "in_plane plane-a check_rollback; in_plane plane-b kubectl get configmap later",
         """[ "$(restarts)" = "$restarted" ]""",
     ];

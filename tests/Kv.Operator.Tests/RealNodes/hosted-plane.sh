@@ -72,7 +72,7 @@ read_others() {
 
 make_mistakes() {
     kubectl set image -n shop deployment/web '*=localhost/wrong'
-    kubectl delete -n shop till main
+    kubectl delete crd tills.shop.example
     kubectl label -n shop cronjob yearly wrong=yes
     kubectl patch -n shop cronjob yearly --subresource status \
         --patch '{"status":{"lastScheduleTime":"2999-01-01T00:00:00Z"}}'
@@ -81,9 +81,13 @@ make_mistakes() {
     create_volume data-db-2 Delete
 }
 
+generation() { kubectl get -n shop deployment/web -o 'jsonpath={.metadata.generation}'; }
+
 check_rollback() {
     kubectl get -n shop deployment web -o 'jsonpath={..image}' | grep kv-node
     kubectl get -n shop cronjobs -l '!wrong' -o name | grep yearly
+    kubectl wait -n shop deployment/web --for=jsonpath='{.status.observedGeneration}'="$(generation)"
+    [ "$(generation)" -gt 2 ]
     last_run | grep 2999
     kubectl get -n shop till/main secret/till configmap/prices
     kubectl wait -n shop --for=delete deployment/stray
