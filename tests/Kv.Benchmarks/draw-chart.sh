@@ -11,7 +11,8 @@ rows='Higher is better
 Small puts of one key a second|Small puts a second
 Small linearizable ranges of one key a second|Small reads a second
 Lower is better
-Cores of all members at 1000 nodes|CPU behind 1,000 Kubernetes nodes
+Cores of all members|CPU behind a real API server
+Cores of all members at 1000 nodes|CPU for 1,000 imitated nodes
 Largest heap at 1000 nodes, MB|Heap at that load
 p99 of writes at 1000 nodes, ms|p99 of writes at that load
 Pause of writes when the leader is killed, ms|Pause when the leader is killed
