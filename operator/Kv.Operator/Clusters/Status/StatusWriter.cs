@@ -11,18 +11,25 @@ namespace Kv.Operator.Clusters.Status;
 /// has read, so a concurrent write fails with a conflict.</summary>
 internal static class StatusWriter
 {
-    /// <summary>Applies a change to a copy of the KvCluster, derives the list of problems again, and saves the part of
-    /// the status that differs.</summary>
+    /// <summary>Applies a change to a copy of the status, derives the list of problems again, and saves the part that
+    /// differs.</summary>
+    /// <param name="change">It may change only the status, because the rest is not a copy.</param>
     /// <returns>The KvCluster as it was written, or the given object itself if the status has not changed.</returns>
     public static async Task<V1KvCluster> SaveAsync(
         IKubernetesClient client, V1KvCluster cluster, Action<V1KvCluster> change, CancellationToken cancellationToken)
     {
-        V1KvCluster changed = KubernetesJson.Clone(cluster);
-        changed.Status ??= new KvClusterStatus();
+        byte[] stored = KubernetesJson.SerializeToUtf8Bytes(cluster.Status ?? new KvClusterStatus());
+        var changed = new V1KvCluster
+        {
+            ApiVersion = cluster.ApiVersion,
+            Kind = cluster.Kind,
+            Metadata = cluster.Metadata,
+            Spec = cluster.Spec,
+            Status = KubernetesJson.Deserialize<KvClusterStatus>(stored),
+        };
         change(changed);
         HealthSummary.Write(changed);
-        bool isSame = KubernetesJson.Serialize(changed.Status) ==
-            KubernetesJson.Serialize(cluster.Status ?? new KvClusterStatus());
+        bool isSame = stored.AsSpan().SequenceEqual(KubernetesJson.SerializeToUtf8Bytes(changed.Status));
         return isSame ? cluster : await client.PatchStatusAsync(cluster, changed, cancellationToken);
     }
 
