@@ -86,7 +86,10 @@ internal readonly struct ObjectFields
             return BitConverter.ToUInt128(SHA256.HashData(value.Span));
         IEnumerable<ObjectFields> content = fields._json is { } json
             ? json.EnumerateObject().Where(each => each.Name != "metadata" && !(hasStatus && each.Name == "status"))
-                .Select(each => new ObjectFields(default, each.Value))
+                .SelectMany(each => new ObjectFields[]
+                {
+                    new(Encoding.UTF8.GetBytes(each.Name), json: null), new(default, each.Value),
+                })
             : [fields.Spec];
         IEnumerable<ObjectFields> metadata = Intent.SelectMany(each => fields.Metadata.All(each.Key, each.Value))
             .Where(each => !each._protobuf.Span.StartsWith(RevisionEntry));
@@ -136,15 +139,16 @@ internal readonly struct ObjectFields
 
     public long Number(int number, string name)
     {
+        long last = 0;
         for (var reader = new ProtoReader(_protobuf.Span); reader.MoveNext();)
         {
             if (reader.Field == number)
-                return reader.Int64();
+                last = reader.Int64();
         }
 
         return Property(name) is { ValueKind: JsonValueKind.Number } json && json.TryGetInt64(out long value)
             ? value
-            : 0;
+            : last;
     }
 
     // An API server and an undo escape different characters.

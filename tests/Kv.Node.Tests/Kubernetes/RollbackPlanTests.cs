@@ -31,6 +31,7 @@ public sealed class RollbackPlanTests
     [Theory]
     [InlineData(Web, One, Two, Update)]
     [InlineData(Web, One, null, Create)]
+    [InlineData(Database, """{"allow":1}""", """{"deny":1}""", Update)]
     [InlineData(Web, null, One, Delete)]
     [InlineData(Web, One, NewUid, Update)]
     [InlineData(Web, Two, TwoReady, Left)]
