@@ -250,12 +250,13 @@ internal sealed class KvReadHandler(
         long sortBytes = IsSorted(request)
             ? await LongReadLane.Shared.RunAsync(() => CostOf(request, RequestCost.AllKeys).SortBytes, call)
             : 0;
+        bool isLong = CostOf(request, RequestCost.QuickKeysMax).IsLong;
         while (!stream.IsDone)
         {
             // A sorted stream keeps its order, so it must not give up its reservation to wait for a larger one.
             if (stream.HeldBytes == 0)
                 await call.ReserveAsync(sortBytes + stream.NextBytes + StoreResponses.TurnBytes);
-            using (RangeReply part = await LongReadLane.Shared.RunAsync(() => stream.Next(headers.ForReply()), call))
+            using (RangeReply part = isLong ? await LongReadLane.Shared.RunAsync(Next, call) : Next())
             {
                 GrpcErrors.ThrowIfRefused(part.Error);
                 GrpcErrors.ThrowIfRefused(CheckRange(login, request));
@@ -273,6 +274,8 @@ internal sealed class KvReadHandler(
 
             await call.SendAsync();
         }
+
+        RangeReply Next() => stream.Next(headers.ForReply());
     }
 
     private static bool IsSorted(byte[] request) =>

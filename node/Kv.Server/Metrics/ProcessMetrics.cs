@@ -61,11 +61,10 @@ public static class ProcessMetrics
         return new DateTimeOffset(process.StartTime).ToUnixTimeMilliseconds() / 1000.0;
     }
 
-    private static double VirtualBytes()
-    {
-        using var process = Process.GetCurrentProcess();
-        return process.VirtualMemorySize64;
-    }
+    // The file begins with that size in pages. A Process object would also read the state of every thread.
+    private static double VirtualBytes() => Lines("/proc/self/statm") is [var sizes]
+        ? double.Parse(sizes.Split(' ')[0], CultureInfo.InvariantCulture) * Environment.SystemPageSize
+        : 0;
 
     private static double OpenDescriptors() =>
         Directory.Exists(Descriptors) ? Directory.EnumerateFileSystemEntries(Descriptors).Count() : 0;
