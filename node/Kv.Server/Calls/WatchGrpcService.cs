@@ -17,6 +17,9 @@ internal sealed class WatchGrpcService(WatchHub hub, Authorizer authorizer, Watc
     /// <summary>Measures how long a watcher may be without its right, and a stream without watchers.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
+    /// <summary>False if a connection may have so few streams that half-closed ones could use them up.</summary>
+    public bool HasSpareStreams { get; init; } = true;
+
     public ServerServiceDefinition Bind() => Etcdserverpb.Watch.BindService(this);
 
     public override Task Watch(
@@ -26,6 +29,7 @@ internal sealed class WatchGrpcService(WatchHub hub, Authorizer authorizer, Watc
     {
         var call = (GrpcCall)context;
         var rights = new WatchRights(authorizer, call, Time) { Audit = Audit };
-        return new WatchSession(hub, rights, observer, call, Time).RunAsync(requestStream);
+        return new WatchSession(hub, rights, observer, call, Time) { MayWaitForReset = HasSpareStreams }
+            .RunAsync(requestStream);
     }
 }

@@ -47,6 +47,9 @@ internal sealed class WatchSession
         _stream.Rights = rights;
     }
 
+    /// <summary>Whether a half-closed stream may stay open for <see cref="ResetWait"/>.</summary>
+    public bool MayWaitForReset { get; init; }
+
     /// <summary>Runs until the client cancels the call or sends a malformed request, or nothing can ever be sent
     /// again. Some clients close a watcher without resetting its stream. etcd keeps those streams forever.</summary>
     public async Task RunAsync(IAsyncStreamReader<WatchRequest> requests)
@@ -108,11 +111,11 @@ internal sealed class WatchSession
 
     /// <summary>Erlang's client cancels its last watcher and half-closes the stream in one step, and resets the stream
     /// after the confirmation. Trailers that arrive before that reset become a stray message of its caller. jetcd does
-    /// the same without a reset, so the wait is left out if such streams could take memory that others need.</summary>
+    /// the same without a reset, so the wait is left out if such streams could take room that others need.</summary>
     private bool ShouldWaitForReset()
     {
         bool hasClientEndedIt = _stream.HasHadWatchers && _stream.Denial == KvError.None;
-        return hasClientEndedIt && !_context.IsLocal && _context.Account.Budget.Streams.IsPlentiful;
+        return hasClientEndedIt && MayWaitForReset && !_context.IsLocal && _context.Account.Budget.Streams.IsPlentiful;
     }
 
     private Status FinalStatus(bool isCancelled)

@@ -47,8 +47,8 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
     // As in etcd, a removed member keeps running for this long, because peers may still need to learn of the removal.
     private static readonly TimeSpan RemovedGrace = TimeSpan.FromSeconds(1);
 
-    // More concurrent streams than any real client uses.
-    private const int StreamsMax = 100_000;
+    /// <summary>More concurrent streams than any real client uses.</summary>
+    internal const int StreamsMax = 100_000;
 
     private readonly CancellationTokenSource _stop = new();
     private readonly CancellationTokenSource _stopJsonStreams = new();

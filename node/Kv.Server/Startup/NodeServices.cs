@@ -174,7 +174,11 @@ internal sealed class NodeServices : IDisposable
         StoreParts store = _member.Store;
         AddKv(server);
         var watching = new WatchObserver(_diagnostics.Metrics.Watch, _diagnostics.Metrics.Requests);
-        server.Add(new WatchGrpcService(_hub, _authorizer, watching) { Audit = Audit }.Bind());
+        server.Add(new WatchGrpcService(_hub, _authorizer, watching)
+        {
+            Audit = Audit,
+            HasSpareStreams = _configuration.Limits.ConcurrentStreamsMax >= Node.StreamsMax,
+        }.Bind());
         new LeaseGrpcService(store.Leases, ExpiryTracker, _leases, Proposals, Quota, Reads, _authorizer, _headers)
             .AddTo(server);
         server.Add(Cluster.BindService(new ClusterGrpcService(

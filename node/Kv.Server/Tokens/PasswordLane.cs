@@ -66,7 +66,7 @@ internal sealed class PasswordLane : IDisposable
             throw GrpcErrors.ToException(KvError.PasswordTooLong);
         return Enqueue(
             () => IsQuickHashOf(password, offered)
-                ? offered
+                ? Convert.ToBase64String(Convert.FromBase64String(offered))
                 : Convert.ToBase64String(Encoding.ASCII.GetBytes(Hashing.HashPassword(password, _cost))),
             cancellationToken);
     }

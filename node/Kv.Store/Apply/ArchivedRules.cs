@@ -27,7 +27,6 @@ public static class ArchivedRules
         return lacksMark ? EntryRules.Release10 : EntryRules.Etcd;
     }
 
-    private static bool DependsOnRules(ReadOnlySpan<byte> entry) => LoggedRequest.FieldOf(entry)
-        is InternalRaftRequest.AuthRoleGrantPermissionFieldNumber
-        or InternalRaftRequest.AuthUserChangePasswordFieldNumber;
+    private static bool DependsOnRules(ReadOnlySpan<byte> entry) =>
+        LoggedRequest.FieldOf(entry) == InternalRaftRequest.AuthRoleGrantPermissionFieldNumber;
 }

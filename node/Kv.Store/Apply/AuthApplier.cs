@@ -21,18 +21,18 @@ internal sealed class AuthApplier(AuthStore auth, ITokens tokens)
         else if (request.AuthDisable is not null)
             Disable();
         else
-            return TryApplyUser(place, request, rules, ref error) || TryApplyRole(request, rules, ref error);
+            return TryApplyUser(place, request, ref error) || TryApplyRole(request, rules, ref error);
         return true;
     }
 
-    private bool TryApplyUser(in GlobalEntryId place, InternalRaftRequest request, EntryRules rules, ref KvError error)
+    private bool TryApplyUser(in GlobalEntryId place, InternalRaftRequest request, ref KvError error)
     {
         if (request.AuthUserAdd is { } add)
             error = AddUser(place, add);
         else if (request.AuthUserDelete is { } delete)
             error = auth.DeleteUser(delete.Name, tokens);
         else if (request.AuthUserChangePassword is { } change)
-            error = rules == EntryRules.Etcd ? ChangePassword(place, change) : ChangePasswordAsRelease10(place, change);
+            error = ChangePassword(place, change);
         else if (request.AuthUserGrantRole is { } grant)
             error = auth.GrantRole(grant.User, grant.Role);
         else if (request.AuthUserRevokeRole is { } revoke)
@@ -67,24 +67,14 @@ internal sealed class AuthApplier(AuthStore auth, ITokens tokens)
             : KvError.PasswordGivenForNoPasswordUser;
     }
 
-    // For a user without a password, the change counts whatever its hash is, and raises the auth revision.
+    // Unlike etcd, this refuses an invalid hash even for a user without a password. The verdict changes the auth
+    // revision, so it must stay the one that earlier releases have given to the entries in their logs.
     private KvError ChangePassword(in GlobalEntryId place, AuthUserChangePasswordRequest request)
     {
         if (!auth.TryGetUser(request.Name, out User? user))
             return KvError.UserNotFound;
-        if (user.Options is { NoPassword: true })
-            return auth.ChangePassword(request.Name, passwordHash: default, tokens);
         return LoggedPassword.TryGetHash(request.HashedPassword, request.Password, place, out byte[] hash)
-            ? auth.ChangePassword(request.Name, hash, tokens)
-            : KvError.PasswordGivenForNoPasswordUser;
-    }
-
-    // Those releases refuse an invalid hash for every user, but allow spaces and tabs in a hash.
-    private KvError ChangePasswordAsRelease10(in GlobalEntryId place, AuthUserChangePasswordRequest request)
-    {
-        request.HashedPassword = request.HashedPassword.Replace(' ', '\n').Replace('\t', '\n');
-        return LoggedPassword.TryDecode(request.HashedPassword, out _)
-            ? ChangePassword(place, request)
+            ? auth.ChangePassword(request.Name, user.Options is { NoPassword: true } ? default : hash, tokens)
             : KvError.PasswordGivenForNoPasswordUser;
     }
 

@@ -29,7 +29,8 @@ public static class LoggedPassword
             return true;
         }
 
-        return TryDecode(hashed, out hash);
+        // Earlier releases have logged and accepted hashes with spaces and tabs.
+        return TryDecode(hashed.Replace(' ', '\n').Replace('\t', '\n'), out hash);
     }
 
     /// <summary>Decodes base64 as etcd does. Unlike .NET, it refuses spaces and tabs, and ignores the spare bits of the

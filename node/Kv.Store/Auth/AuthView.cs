@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 using System.Text;
 using Authpb;
+using Google.Protobuf.Collections;
 
 namespace Kv.Store;
 
@@ -17,10 +19,13 @@ internal sealed class AuthView(
     // Names up to this length are decoded on the stack. Longer ones allocate a string.
     private const int ShortNameBytes = 256;
 
-    // Each user of a role has its own list of the role's intervals. These take 8 MB.
+    // Each combination of roles has its own list of their intervals. These take 8 MB.
     private const int CachedIntervalsMax = 500_000;
 
-    private readonly ConcurrentDictionary<string, UserAccess> _access = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, SharedAccess> _access = new(StringComparer.Ordinal);
+    private readonly Lock _lock = new();
+    private Dictionary<RepeatedField<string>, SharedAccess>? _byRoles;
+    private Stack<SharedAccess>? _cached;
     private long _cachedIntervalCount;
 
     public bool IsEnabled { get; } = isEnabled;
@@ -40,19 +45,17 @@ internal sealed class AuthView(
     /// without bound.</summary>
     public UserAccess AccessOf(string userName)
     {
-        if (_access.TryGetValue(userName, out UserAccess? known))
+        if (_access.TryGetValue(userName, out SharedAccess? shared) && shared.Access is { } known)
             return known;
         if (!Users.TryGetValue(userName, out User? user))
             return UserAccess.None;
-
-        var access = UserAccess.Of(user, Roles, IntendedRoles);
-        if (Interlocked.Add(ref _cachedIntervalCount, access.IntervalCount) > CachedIntervalsMax)
+        lock (_lock)
         {
-            _access.Clear();
-            Volatile.Write(ref _cachedIntervalCount, access.IntervalCount);
+            shared = CollectionsMarshal.GetValueRefOrAddDefault(_byRoles ??= [], user.Roles, out _) ??= new();
+            _access[userName] = shared;
         }
 
-        return _access.GetOrAdd(userName, access);
+        return shared.Access ?? Cache(shared, UserAccess.Of(user, Roles, IntendedRoles));
     }
 
     /// <summary>Decodes a UTF-8 user name, reusing the cached string if there is one.</summary>
@@ -86,4 +89,30 @@ internal sealed class AuthView(
 
     public AuthView WithoutRole(string name) =>
         new(IsEnabled, Revision, Users, Roles.Remove(name), IntendedRoles.Remove(name));
+
+    // The newest entries make room. If the oldest did, users who call in turn would never find theirs.
+    private UserAccess Cache(SharedAccess shared, UserAccess access)
+    {
+        lock (_lock)
+        {
+            if (shared.Access is { } known)
+                return known;
+            _cached ??= [];
+            _cachedIntervalCount += access.IntervalCount;
+            while (_cachedIntervalCount > CachedIntervalsMax && _cached.TryPop(out SharedAccess? evicted))
+            {
+                _cachedIntervalCount -= evicted.Access!.IntervalCount;
+                evicted.Access = null;
+            }
+
+            _cached.Push(shared);
+            return shared.Access = access;
+        }
+    }
+
+    /// <summary>The rights of all users who have the same roles; null while they are not cached.</summary>
+    private sealed class SharedAccess
+    {
+        public UserAccess? Access { get; set; }
+    }
 }

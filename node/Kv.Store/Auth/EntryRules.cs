@@ -1,6 +1,6 @@
 namespace Kv.Store;
 
-/// <summary>The rules by which an entry is applied. They differ only for a few changes of users and roles.</summary>
+/// <summary>The rules by which an entry is applied. They differ only for a repeated grant.</summary>
 public enum EntryRules
 {
     /// <summary>A member applies every entry as etcd does, because it cannot tell who has proposed the entry.</summary>

@@ -19,15 +19,18 @@ public static class EmptyRangeEnds
         _ => false,
     };
 
-    /// <summary>Encodes a deletion or a transaction again, which omits all empty fields. Returns null if it is nested
-    /// too deeply for the generated parser.</summary>
+    /// <summary>Encodes a deletion or a transaction again, which omits all empty fields. Returns null if the
+    /// generated parser refuses it.</summary>
     public static byte[]? Remove(RequestOpKind kind, ReadOnlySpan<byte> request)
     {
+        // Each level of a transaction consists of two messages.
+        const int MessageLevelsMax = 2 * (RequestChecks.TxnLevelsMax + 1);
         try
         {
-            return kind == RequestOpKind.Txn
-                ? TxnRequest.Parser.ParseUntrusted(request).ToByteArray()
-                : DeleteRangeRequest.Parser.ParseUntrusted(request).ToByteArray();
+            using var input =
+                CodedInputStream.CreateWithLimits(new MemoryStream(request.ToArray()), int.MaxValue, MessageLevelsMax);
+            MessageParser parser = kind == RequestOpKind.Txn ? TxnRequest.Parser : DeleteRangeRequest.Parser;
+            return parser.ParseFrom(input).ToByteArray();
         }
         catch (InvalidProtocolBufferException)
         {

@@ -1,6 +1,5 @@
 using Authpb;
 using Etcdserverpb;
-using Google.Protobuf;
 using Kv.Store;
 
 namespace Kv.Node.Tests.Apply;
@@ -79,26 +78,22 @@ public sealed class AuthApplyTests : IDisposable
 
     /// <summary>Whether the change counts decides the auth revision, and so which later writes are too old.</summary>
     [Theory]
-    [InlineData(false, "aGFzaA==", true, true)]
-    [InlineData(false, "aGFzaB==", true, true)]
-    [InlineData(false, "aGFz\r\naA=\n=", true, true)]
-    [InlineData(false, "aGFz aA==", false, true)]
-    [InlineData(false, "aGFzaA", false, false)]
-    [InlineData(false, "aA==aA==", false, false)]
-    [InlineData(false, "a===", false, false)]
-    [InlineData(true, "!", true, false)]
-    public void An_odd_hash_is_judged_as_in_etcd_unless_an_earlier_release_has_archived_it(
-        bool hasNoPassword, string hashed, bool countsInEtcd, bool countsInRelease10)
+    [InlineData(false, "aGFzaA==", true)]
+    [InlineData(false, "aGFzaB==", true)]
+    [InlineData(false, "aGFz\r\naA=\n=", true)]
+    [InlineData(false, "aGFz a\tA==", true)]
+    [InlineData(false, "aGFzaA", false)]
+    [InlineData(false, "aA==aA==", false)]
+    [InlineData(false, "a===", false)]
+    [InlineData(true, "!", false)]
+    public void An_odd_hash_in_the_log_is_judged_as_by_earlier_releases(bool hasNoPassword, string hashed, bool counts)
     {
         Add("a", hashed: "", new UserAddOptions { NoPassword = hasNoPassword });
-        var change = new AuthUserChangePasswordRequest { Name = "a", HashedPassword = hashed };
-        byte[] entry = new InternalRaftRequest { AuthUserChangePassword = change }.ToByteArray();
 
-        Assert.Equal(countsInEtcd, Counts(ArchivedRules.Mark(entry).ToArray()));
-        Assert.Equal(countsInRelease10, Counts(entry));
+        KvError change = _world.Apply(new() { AuthUserChangePassword = new() { Name = "a", HashedPassword = hashed } });
+        KvError add = _world.Apply(new() { AuthUserAdd = new() { Name = "b", HashedPassword = hashed } });
 
-        bool Counts(byte[] archived) =>
-            _world.ApplyEntry(archived, new Reply(), ArchivedRules.Of(archived)) == KvError.None;
+        Assert.Equal((counts, counts), (change == KvError.None, add == KvError.None));
     }
 
     /// <summary>A name that is too long for the page file would crash the commit lane on every member.</summary>

@@ -43,6 +43,7 @@ public sealed class LargeRoleTests : IDisposable
         long bytes = AllocatedBy(() => Array.ForEach(users, user => _world.Store.Auth.PermissionsOf(new(user, 1))));
 
         Assert.InRange(bytes, 0, 2 * KeyBytes);
+        Assert.Single(users.Select(user => _world.Store.Auth.PermissionsOf(new(user, 1))).Distinct());
     }
 
     /// <summary>Members of earlier releases compare their own hash with this one.</summary>

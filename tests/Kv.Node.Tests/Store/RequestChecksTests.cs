@@ -107,6 +107,8 @@ public sealed class RequestChecksTests
         byte[] entry = new InternalRaftRequest { Header = new() { ID = 1 }, Txn = txn }.ToByteArray();
 
         Assert.Equal(expected, RequestChecks.Txn(txn.ToByteArray(), operationsMax: 100_000));
+        if (expected == KvError.None)
+            Assert.Equal(txn.ToByteArray(), EmptyRangeEnds.Remove(RequestOpKind.Txn, txn.ToByteArray()));
         Assert.Equal(expected == KvError.None, ForwardedEntries.HoldsRequest(entry));
     }
 

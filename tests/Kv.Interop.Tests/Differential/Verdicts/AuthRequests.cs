@@ -15,7 +15,8 @@ internal sealed class AuthRequests(Random random, GuardedKeys keys)
     // The last two names sort differently in UTF-8 and UTF-16.
     public static readonly string[] RoleNames = ["large", "small", "\uff21", "\U0001f600"];
 
-    private static readonly string[] OddHashes = ["aGFzaA==", "aGFzaB==", "aGFz aA==", "aGFz\naA==", "aGFzaA", "!"];
+    private static readonly string[] OddHashes = ["aGFzaA==", "aGFzaB==", "aGFz\naA=="];
+    private static readonly string[] InvalidHashes = ["aGFz aA==", "aGFzaA", "!"];
 
     public VerdictStep Next()
     {
@@ -23,7 +24,8 @@ internal sealed class AuthRequests(Random random, GuardedKeys keys)
         return random.Next(100) switch
         {
             < 60 => new VerdictStep(caller, NextRoleChange()),
-            < 88 => new VerdictStep(caller, NextUserChange()),
+            < 87 => new VerdictStep(caller, NextUserChange()),
+            < 88 => new VerdictStep(caller, NextHashChange(InvalidHashes)) { IsForKvNodeOnly = true },
             < 99 => new VerdictStep(caller, NextRead()),
             _ => new VerdictStep(Root, NextFatalRequest()) { IsForKvNodeOnly = true },
         };
@@ -71,12 +73,15 @@ internal sealed class AuthRequests(Random random, GuardedKeys keys)
         },
         < 25 => new AuthUserDeleteRequest { Name = NextUser() },
         < 35 => new AuthUserChangePasswordRequest { Name = NextUser(), Password = Password },
-        < 45 => new AuthUserChangePasswordRequest { Name = NextUser(), HashedPassword = random.Pick(OddHashes) },
+        < 45 => NextHashChange(OddHashes),
         < 80 => new AuthUserGrantRoleRequest { User = NextUser(), Role = random.OneIn(40) ? Root : NextRole() },
         < 98 => new AuthUserRevokeRoleRequest { Name = NextUser(), Role = random.OneIn(3) ? Root : NextRole() },
         98 => new AuthUserDeleteRequest { Name = Root },
         _ => new AuthUserRevokeRoleRequest { Name = Root, Role = Root },
     };
+
+    private AuthUserChangePasswordRequest NextHashChange(string[] hashes) =>
+        new() { Name = NextUser(), HashedPassword = random.Pick(hashes) };
 
     private IMessage NextRead() => random.Next(4) switch
     {
