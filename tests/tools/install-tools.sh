@@ -32,7 +32,7 @@ install_packages() (
 wanted=$(< .node-version) found=$(node --print 'parseInt(process.versions.node)' 2> /dev/null)
 [ "${found:-0}" -ge "$wanted" ] || { echo "The tests need Node.js $wanted or later on the PATH." >&2; exit 1; }
 
-all=no tools=(s3rver minio kubernetes-models kubectl promtool actionlint kubernetes coredns)
+all=no tools=(s3rver minio kubernetes-models kubectl promtool actionlint kubernetes coredns eetcd)
 [ "${1:-}" != --all ] || { all=yes tools+=(azurite seaweedfs clients docker); shift; }
 missing=("$@")
 command -v etcd >/dev/null || missing+=(etcd-server)

@@ -35,6 +35,12 @@ internal sealed record ClientProgram(string Name, string[] Command)
         ];
     }
 
+    public static async Task<ClientProgram> FindErlangAsync()
+    {
+        string[] folders = (await FolderAsync("get-eetcd.sh")).Split('\n');
+        return new("eetcd", ["env", $"ERL_LIBS={folders[1]}", $"{folders[0]}/escript", Source("eetcd.escript")]);
+    }
+
     private static async Task<string> FolderAsync(string tool, params string[] arguments) =>
         (await ProgramRun.StartAsync("bash", [Source($"../tools/{tool}"), .. arguments])).MustSucceed().Output.Trim();
 
