@@ -4,7 +4,6 @@ using Authpb;
 using Etcdserverpb;
 using Google.Protobuf;
 using Google.Protobuf.Collections;
-using Kv.Files.Pages;
 using Kv.Raft;
 using Kv.Store;
 using Kv.Store.Leases;
