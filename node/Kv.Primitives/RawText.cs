@@ -27,12 +27,19 @@ public static class RawText
     public static ReadOnlyMemory<byte> Encode(ReadOnlySpan<char> text)
     {
         byte[] bytes = new byte[Encoding.UTF8.GetByteCount(text)];
+        return bytes.AsMemory(0, Encode(text, bytes));
+    }
+
+    /// <summary>Returns the number of bytes written.</summary>
+    /// <param name="bytes">Must have room for the text as <see cref="Encoding.UTF8"/> counts it.</param>
+    public static int Encode(ReadOnlySpan<char> text, Span<byte> bytes)
+    {
         for (int length = 0; ;)
         {
-            Utf8.FromUtf16(text, bytes.AsSpan(length), out int read, out int written, replaceInvalidSequences: false);
+            Utf8.FromUtf16(text, bytes[length..], out int read, out int written, replaceInvalidSequences: false);
             length += written;
             if (read == text.Length)
-                return bytes.AsMemory(0, length);
+                return length;
             bytes[length++] = unchecked((byte)text[read]);
             text = text[(read + 1)..];
         }

@@ -2,11 +2,9 @@ using System.Diagnostics;
 using Etcdserverpb;
 using Grpc.Core;
 using Kv.Ctl.Connections;
-using Kv.Ctl.Formats;
 using Kv.Ctl.Output;
 using Kv.Ctl.Parsing;
 using Kv.Primitives;
-using static Kv.Ctl.Output.FieldsFormat;
 
 namespace Kv.Ctl.Commands;
 
@@ -103,8 +101,8 @@ internal static class EndpointCommands
             (member, call) => member.Maintenance.StatusAsync(new(), call));
         return new EndpointRow(
             ToCells(url, status),
-            new JsonText().Set("Endpoint", url).Add("Status", JsonFormat.Of(status)),
-            context.Printer.Fields.Of(url, status));
+            json => json.Set("Endpoint", url).AddObject("Status", status, JsonFormat.Response),
+            FieldsFormat.Of(url, status));
     });
 
     private static Task HashAsync(CommandContext context) =>
@@ -115,8 +113,8 @@ internal static class EndpointCommands
                 (member, call) => member.Maintenance.HashKVAsync(request, call));
             return new EndpointRow(
                 [url, hash.Hash, hash.HashRevision],
-                new JsonText().Set("Endpoint", url).Add("HashKV", JsonFormat.Of(hash)),
-                context.Printer.Fields.Of(url, hash));
+                json => json.Set("Endpoint", url).AddObject("HashKV", hash, JsonFormat.Response),
+                FieldsFormat.Of(url, hash));
         });
 
     private static async Task QueryAsync(
@@ -155,12 +153,10 @@ internal static class EndpointCommands
 
     private static EndpointRow ToRow(Health health) => new(
         [health.Endpoint, health.IsHealthy, health.Took, health.Error],
-        new JsonText().Set("endpoint", health.Endpoint).Set("health", health.IsHealthy).Set("took", health.Took)
+        json => json.Set("endpoint", health.Endpoint).Set("health", health.IsHealthy).Set("took", health.Took)
             .Add("error", health.Error),
-        [
-            Quoted("Endpoint", health.Endpoint), Field("Health", health.IsHealthy), Field("Took", health.Took),
-            Field("Error", health.Error),
-        ]);
+        fields => fields.Quoted("Endpoint", health.Endpoint).Field("Health", health.IsHealthy)
+            .Field("Took", health.Took).Field("Error", health.Error));
 
     private sealed record Health(string Endpoint, string Took, string Error)
     {

@@ -152,7 +152,7 @@ internal sealed class WatchCommand(CommandContext context)
                 await ChildProcess.RunAsync(
                     command,
                     ("ETCD_WATCH_REVISION", $"{response.Header.Revision}"),
-                    ("ETCD_WATCH_EVENT_TYPE", GoString.Quote(Responses.Show(change.Type))),
+                    ("ETCD_WATCH_EVENT_TYPE", GoString.Quote(Responses.TypeOf(change))),
                     ("ETCD_WATCH_KEY", GoString.Quote(change.Kv.Key.ToText())),
                     ("ETCD_WATCH_VALUE", GoString.Quote(change.Kv.Value.ToText())));
             }

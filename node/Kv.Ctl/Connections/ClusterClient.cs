@@ -1,7 +1,6 @@
 using Etcdserverpb;
 using Grpc.Core;
 using Kv.Client;
-using Kv.Ctl.Formats;
 using Kv.Ctl.Options;
 using Kv.Ctl.Parsing;
 using Kv.Ctl.Terminals;
@@ -172,5 +171,5 @@ internal sealed class ClusterClient(ClientSettings settings, Terminal terminal) 
     }
 
     private void Log(string level, string message, string target, Status status) => terminal.Log(
-        level, message, new JsonText().Add("target", target).Add("error", RequestException.InFull(status)));
+        level, message, json => json.Add("target", target).Add("error", RequestException.InFull(status)));
 }

@@ -1,4 +1,3 @@
-using Kv.Ctl.Formats;
 using Kv.Ctl.Parsing;
 using Kv.Ctl.Terminals;
 using static Kv.Ctl.Parsing.FlagKind;
@@ -53,7 +52,7 @@ internal static class GlobalFlags
                 is not (("API", "3") or ("WATCH_KEY" or "WATCH_RANGE_END", _)))
             {
                 terminal.Log(
-                    "warn", "unrecognized environment variable", new JsonText().Add("environment-variable", name));
+                    "warn", "unrecognized environment variable", json => json.Add("environment-variable", name));
             }
         }
 

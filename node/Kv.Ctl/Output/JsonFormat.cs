@@ -6,68 +6,70 @@ using Mvccpb;
 namespace Kv.Ctl.Output;
 
 /// <summary>The format of <c>-w json</c>. It mirrors the structs of etcd's Go client, not protobuf's JSON mapping:
-/// numbers are unquoted, and lease responses have the header's fields at the top level.</summary>
+/// numbers are unquoted, and lease responses have the header's fields at the top level. Each method writes the
+/// properties of an object.</summary>
 internal static class JsonFormat
 {
-    public static JsonText Of(IMessage response, bool isHex = false) => response switch
+    public static JsonWriter Response(JsonWriter json, IMessage response) => Response(json, response, isHex: false);
+
+    public static JsonWriter Response(JsonWriter json, IMessage response, bool isHex) => response switch
     {
-        RangeResponse range =>
-            Start(range.Header).Add("kvs", range.Kvs, Pair).Add("more", range.More).Add("count", range.Count),
-        PutResponse put => Start(put.Header).Add("prev_kv", put.PrevKv is null ? null : Pair(put.PrevKv)),
+        RangeResponse range => json.Start(range.Header).AddObjects("kvs", range.Kvs, Pair)
+            .Add("more", range.More).Add("count", range.Count),
+        PutResponse put => json.Start(put.Header).AddObject("prev_kv", put.PrevKv, Pair),
         DeleteRangeResponse delete =>
-            Start(delete.Header).Add("deleted", delete.Deleted).Add("prev_kvs", delete.PrevKvs, Pair),
-        TxnResponse txn => Start(txn.Header).Add("succeeded", txn.Succeeded).Add("responses", txn.Responses, Operation),
-        WatchResponse watch => new JsonText().Add("Header", Header(watch.Header))
-            .SetRaw("Events", JsonText.Array(watch.Events.Select(Event))).Set("CompactRevision", watch.CompactRevision)
+            json.Start(delete.Header).Add("deleted", delete.Deleted).AddObjects("prev_kvs", delete.PrevKvs, Pair),
+        TxnResponse txn =>
+            json.Start(txn.Header).Add("succeeded", txn.Succeeded).AddObjects("responses", txn.Responses, Operation),
+        WatchResponse watch => json.Name("Header").Object(watch.Header, (json, header) => json.Header(header))
+            .Name("Events").Objects(watch.Events, Event).Set("CompactRevision", watch.CompactRevision)
             .Set("Canceled", watch.Canceled).Set("Created", watch.Created),
         LeaseGrantResponse lease =>
-            Header(lease.Header).Set("ID", lease.ID).Set("TTL", lease.TTL).Set("Error", lease.Error),
-        LeaseKeepAliveResponse lease => Header(lease.Header).Set("ID", lease.ID).Set("TTL", lease.TTL),
-        LeaseTimeToLiveResponse lease =>
-            Header(lease.Header).Set("id", lease.ID).Set("ttl", lease.TTL).Set("granted-ttl", lease.GrantedTTL)
-                .SetRaw("keys", lease.Keys.Count == 0 ? "null" : JsonText.Array(lease.Keys.Select(JsonText.Quote))),
-        LeaseLeasesResponse list => Header(list.Header)
-            .SetRaw("leases", JsonText.Array(list.Leases.Select(lease => new JsonText().Set("id", lease.ID)))),
-        MemberAddResponse add => Members(add.Header, add.Members, isHex, add.Member),
-        MemberListResponse list => Members(list.Header, list.Members, isHex),
-        MemberRemoveResponse list => Members(list.Header, list.Members, isHex),
-        MemberUpdateResponse list => Members(list.Header, list.Members, isHex),
-        MemberPromoteResponse list => Members(list.Header, list.Members, isHex),
-        AlarmResponse list => Start(list.Header).Add("alarms", list.Alarms, alarm =>
-            new JsonText().Add("memberID", alarm.MemberID).Add("alarm", (int)alarm.Alarm)),
-        StatusResponse status => Status(status),
-        HashKVResponse hash => Start(hash.Header).Add("hash", hash.Hash)
+            json.Header(lease.Header).Set("ID", lease.ID).Set("TTL", lease.TTL).Set("Error", lease.Error),
+        LeaseKeepAliveResponse lease => json.Header(lease.Header).Set("ID", lease.ID).Set("TTL", lease.TTL),
+        LeaseTimeToLiveResponse lease => json.TimeToLive(lease),
+        LeaseLeasesResponse list =>
+            json.Header(list.Header).Name("leases").Objects(list.Leases, (json, lease) => json.Set("id", lease.ID)),
+        MemberAddResponse add => json.Members(add.Header, add.Members, isHex, add.Member),
+        MemberListResponse list => json.Members(list.Header, list.Members, isHex),
+        MemberRemoveResponse list => json.Members(list.Header, list.Members, isHex),
+        MemberUpdateResponse list => json.Members(list.Header, list.Members, isHex),
+        MemberPromoteResponse list => json.Members(list.Header, list.Members, isHex),
+        AlarmResponse list => json.Start(list.Header).AddObjects("alarms", list.Alarms, (json, alarm) =>
+            json.Add("memberID", alarm.MemberID).Add("alarm", (int)alarm.Alarm)),
+        StatusResponse status => json.Status(status),
+        HashKVResponse hash => json.Start(hash.Header).Add("hash", hash.Hash)
             .Add("compact_revision", hash.CompactRevision).Add("hash_revision", hash.HashRevision),
-        DowngradeResponse downgrade => Start(downgrade.Header).Add("version", downgrade.Version),
+        DowngradeResponse downgrade => json.Start(downgrade.Header).Add("version", downgrade.Version),
         AuthStatusResponse auth =>
-            Start(auth.Header).Add("enabled", auth.Enabled).Add("authRevision", auth.AuthRevision),
-        AuthUserGetResponse user => Start(user.Header).Add("roles", user.Roles),
-        AuthUserListResponse list => Start(list.Header).Add("users", list.Users),
-        AuthRoleListResponse list => Start(list.Header).Add("roles", list.Roles),
-        AuthRoleGetResponse role => Start(role.Header).Add("perm", role.Perm, each =>
-            new JsonText().Add("permType", (int)each.PermType).Add("key", each.Key).Add("range_end", each.RangeEnd)),
-        _ => Start(Responses.HeaderOf(response)),
+            json.Start(auth.Header).Add("enabled", auth.Enabled).Add("authRevision", auth.AuthRevision),
+        AuthUserGetResponse user => json.Start(user.Header).Add("roles", user.Roles),
+        AuthUserListResponse list => json.Start(list.Header).Add("users", list.Users),
+        AuthRoleListResponse list => json.Start(list.Header).Add("roles", list.Roles),
+        AuthRoleGetResponse role => json.Start(role.Header).AddObjects("perm", role.Perm, (json, each) =>
+            json.Add("permType", (int)each.PermType).Add("key", each.Key).Add("range_end", each.RangeEnd)),
+        _ => json.Start(Responses.HeaderOf(response)),
     };
 
-    private static JsonText Start(ResponseHeader? header, bool isHex = false) =>
-        new JsonText().Add("header", header is null ? null : Header(header, isHex));
+    private static JsonWriter Start(this JsonWriter json, ResponseHeader? header, bool isHex = false) =>
+        json.AddObject("header", header, (json, header) => json.Header(header, isHex));
 
-    private static JsonText Header(ResponseHeader? header, bool isHex = false) => header is null
-        ? new JsonText()
-        : new JsonText().AddId("cluster_id", header.ClusterId, isHex).AddId("member_id", header.MemberId, isHex)
+    private static JsonWriter Header(this JsonWriter json, ResponseHeader? header, bool isHex = false) => header is null
+        ? json
+        : json.AddId("cluster_id", header.ClusterId, isHex).AddId("member_id", header.MemberId, isHex)
             .Add("revision", header.Revision).Add("raft_term", header.RaftTerm);
 
-    private static JsonText AddId(this JsonText json, string name, ulong id, bool isHex) =>
+    private static JsonWriter AddId(this JsonWriter json, string name, ulong id, bool isHex) =>
         isHex ? json.Set(name, $"{id:x}") : json.Add(name, id);
 
-    private static JsonText Pair(KeyValue pair) => new JsonText()
+    private static JsonWriter Pair(JsonWriter json, KeyValue pair) => json
         .Add("key", pair.Key).Add("create_revision", pair.CreateRevision).Add("mod_revision", pair.ModRevision)
         .Add("version", pair.Version).Add("value", pair.Value).Add("lease", pair.Lease);
 
-    private static JsonText Event(Event change) => new JsonText().Add("type", (int)change.Type)
-        .Add("kv", Pair(change.Kv)).Add("prev_kv", change.PrevKv is null ? null : Pair(change.PrevKv));
+    private static JsonWriter Event(JsonWriter json, Event change) =>
+        json.Add("type", (int)change.Type).AddObject("kv", change.Kv, Pair).AddObject("prev_kv", change.PrevKv, Pair);
 
-    private static JsonText Operation(ResponseOp operation)
+    private static JsonWriter Operation(JsonWriter json, ResponseOp operation)
     {
         IMessage response = Responses.Unwrap(operation);
         string name = response switch
@@ -76,24 +78,31 @@ internal static class JsonFormat
             PutResponse => "response_put",
             _ => "response_delete_range",
         };
-        return new JsonText().Add("Response", new JsonText().Add(name, Of(response)));
+        return json.AddObject("Response", response, (json, response) => json.AddObject(name, response, Response));
     }
 
-    private static JsonText Members(ResponseHeader header, IReadOnlyList<Member> all, bool isHex, Member? added = null)
+    private static JsonWriter TimeToLive(this JsonWriter json, LeaseTimeToLiveResponse lease)
     {
-        return Start(header, isHex).Add("member", added is null ? null : One(added)).Add("members", all, One);
+        json.Header(lease.Header).Set("id", lease.ID).Set("ttl", lease.TTL).Set("granted-ttl", lease.GrantedTTL)
+            .Name("keys");
+        return lease.Keys.Count == 0 ? json.Null() : json.Array(lease.Keys, (json, key) => json.Base64(key));
+    }
 
-        JsonText One(Member member) => new JsonText().AddId("ID", member.ID, isHex).Add("name", member.Name)
+    private static JsonWriter Members(
+        this JsonWriter json, ResponseHeader header, IReadOnlyList<Member> all, bool isHex, Member? added = null)
+    {
+        return json.Start(header, isHex).AddObject("member", added, One).AddObjects("members", all, One);
+
+        JsonWriter One(JsonWriter json, Member member) => json.AddId("ID", member.ID, isHex).Add("name", member.Name)
             .Add("peerURLs", member.PeerURLs).Add("clientURLs", member.ClientURLs).Add("isLearner", member.IsLearner);
     }
 
-    private static JsonText Status(StatusResponse status) => Start(status.Header)
+    private static JsonWriter Status(this JsonWriter json, StatusResponse status) => json.Start(status.Header)
         .Add("version", status.Version).Add("dbSize", status.DbSize).Add("leader", status.Leader)
         .Add("raftIndex", status.RaftIndex).Add("raftTerm", status.RaftTerm)
         .Add("raftAppliedIndex", status.RaftAppliedIndex).Add("errors", status.Errors)
         .Add("dbSizeInUse", status.DbSizeInUse).Add("isLearner", status.IsLearner)
         .Add("storageVersion", status.StorageVersion).Add("dbSizeQuota", status.DbSizeQuota)
-        .Add("downgradeInfo", status.DowngradeInfo is { } downgrade
-            ? new JsonText().Add("enabled", downgrade.Enabled).Add("targetVersion", downgrade.TargetVersion)
-            : null);
+        .AddObject("downgradeInfo", status.DowngradeInfo, (json, downgrade) =>
+            json.Add("enabled", downgrade.Enabled).Add("targetVersion", downgrade.TargetVersion));
 }

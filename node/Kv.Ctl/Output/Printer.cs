@@ -3,12 +3,11 @@ using Google.Protobuf;
 using Kv.Ctl.Formats;
 using Kv.Ctl.Parsing;
 using Kv.Ctl.Terminals;
-using Mvccpb;
 
 namespace Kv.Ctl.Output;
 
 /// <summary>The result for one endpoint, in each format that endpoint commands support.</summary>
-internal sealed record EndpointRow(object[] Cells, JsonText Json, IEnumerable<string> Fields);
+internal sealed record EndpointRow(object[] Cells, Func<JsonWriter, JsonWriter> Json, FieldsPart Fields);
 
 /// <summary>Prints responses in the format selected by <c>--write-out</c>.</summary>
 internal sealed class Printer(Terminal terminal, string format, bool isHex)
@@ -23,32 +22,36 @@ internal sealed class Printer(Terminal terminal, string format, bool isHex)
 
     public bool OmitsKeys { get; set; }
 
-    public FieldsFormat Fields => new(isHex);
-
     /// <param name="simple">The lines to print in the simple format.</param>
     public void Print(IMessage response, params IEnumerable<string> simple)
     {
         if (IsSimple)
             terminal.WriteLines(simple);
         else if (Format == "json")
-            terminal.WriteLine(JsonFormat.Of(response, isHex).ToString());
+            PrintJson(json => json.Object(response, (json, response) => JsonFormat.Response(json, response, isHex)));
         else if (Format == "protobuf")
-            terminal.Write(ToProtobuf(response).ToByteArray());
-        else if (Format == "fields" && Fields.Of(response) is { } fields)
-            terminal.WriteLines(fields);
+            terminal.Print(output => ToProtobuf(response).WriteTo(output));
+        else if (Format == "fields" && FieldsFormat.Of(response) is { } fields)
+            PrintFields(fields);
         else
             throw Unsupported();
     }
 
     /// <summary>Prints the response to a get, put, del, txn or watch.</summary>
-    public void PrintKeys(IMessage response) => Print(response, KeyLines(response));
+    public void PrintKeys(IMessage response)
+    {
+        if (IsSimple)
+            terminal.Print(output => new SimpleFormat(output, isHex, OmitsKeys).Write(response));
+        else
+            Print(response);
+    }
 
     public void PrintEndpoints(string[] titles, IReadOnlyList<EndpointRow> rows)
     {
         if (Format == "json")
-            terminal.WriteLine(rows.Count == 0 ? "null" : JsonText.Array(rows.Select(row => row.Json)));
+            PrintJson(json => rows.Count == 0 ? json.Null() : json.Objects(rows, (json, row) => row.Json(json)));
         else if (Format == "fields")
-            terminal.WriteLines(rows.SelectMany(row => row.Fields.Append("")));
+            PrintFields(fields => fields.Each(rows, (fields, row) => row.Fields(fields).Line()));
         else if (!TryPrintTable(titles, rows.Select(row => row.Cells)))
             throw Unsupported();
     }
@@ -71,29 +74,13 @@ internal sealed class Printer(Terminal terminal, string format, bool isHex)
             ? Responses.HeaderOf(response) ?? new ResponseHeader()
             : response;
 
-    private IEnumerable<string> KeyLines(IMessage response) => response switch
+    private void PrintJson(Func<JsonWriter, JsonWriter> value) => terminal.Print(output =>
     {
-        RangeResponse range => range.Kvs.SelectMany(Pair),
-        PutResponse put => Pair(put.PrevKv).Prepend("OK"),
-        DeleteRangeResponse delete => delete.PrevKvs.SelectMany(Pair).Prepend($"{delete.Deleted}"),
-        TxnResponse txn => txn.Responses.SelectMany(each => KeyLines(Responses.Unwrap(each)).Prepend(""))
-            .Prepend(txn.Succeeded ? "SUCCESS" : "FAILURE"),
-        WatchResponse watch => watch.Events.SelectMany(IEnumerable<string> (change) =>
-            [Responses.Show(change.Type), .. Pair(change.PrevKv), .. Pair(change.Kv)]),
-        _ => throw new ArgumentException("The response has no keys.", nameof(response)),
-    };
+        value(new JsonWriter(output));
+        output.EndLine();
+    });
 
-    private IEnumerable<string> Pair(KeyValue? pair)
-    {
-        if (pair is null)
-            yield break;
-        if (!OmitsKeys)
-            yield return Show(pair.Key);
-        yield return Show(pair.Value);
-    }
-
-    private string Show(ByteString bytes) =>
-        isHex ? string.Concat(bytes.Select(each => $"\\x{each:x2}")) : bytes.ToText();
+    private void PrintFields(FieldsPart fields) => terminal.Print(output => fields(new FieldsWriter(output, isHex)));
 
     private CommandException Unsupported() => new(ExitCode.BadFeature, $"{Format} not supported as output format");
 }

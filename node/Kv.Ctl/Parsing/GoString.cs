@@ -11,32 +11,52 @@ internal static class GoString
 {
     private const string Escaped = "\a\b\f\n\r\t\v\\\"";
     private const string EscapeLetters = "abfnrtv\\\"";
+    private const int HexEscapeBytes = 4;
+    private const int EscapeBytesMax = 10;
+
+    // Printable ASCII, except for the quote and the backslash.
+    private static readonly SearchValues<byte> Plain = SearchValues.Create(
+        " !#$%&'()*+,-./0123456789:;<=>?@ABCDEFGHIJKLMNOPQRSTUVWXYZ[]^_`abcdefghijklmnopqrstuvwxyz{|}~"u8);
 
     public static string ToText(this ByteString bytes) => RawText.Decode(bytes.Span);
 
     public static ByteString ToBytes(this string text) => UnsafeByteOperations.UnsafeWrap(RawText.Encode(text));
 
     /// <summary>Makes any bytes printable, as in a string literal without its quotes.</summary>
-    public static string Escape(ReadOnlySpan<byte> bytes) => Quote(RawText.Decode(bytes))[1..^1];
+    public static string Escape(ReadOnlySpan<byte> bytes)
+    {
+        var escaped = new ArrayBufferWriter<byte>(bytes.Length + EscapeBytesMax);
+        WriteEscaped(bytes, escaped);
+        return Encoding.UTF8.GetString(escaped.WrittenSpan);
+    }
 
     /// <summary>Formats a string literal, as Go's %q does.</summary>
-    public static string Quote(ReadOnlySpan<char> text)
+    public static string Quote(ReadOnlySpan<char> text) => $"\"{Escape(RawText.Encode(text).Span)}\"";
+
+    /// <summary>Writes the text of <see cref="Escape"/> as UTF-8.</summary>
+    public static void WriteEscaped(ReadOnlySpan<byte> bytes, IBufferWriter<byte> output)
     {
-        var quoted = new StringBuilder("\"");
-        for (int length; !text.IsEmpty; text = text[length..])
+        while (bytes.IndexOfAnyExcept(Plain) is >= 0 and int index)
         {
-            bool isValid = Rune.DecodeFromUtf16(text, out Rune rune, out length) == OperationStatus.Done;
-            if (Escaped.IndexOf(text[0]) is >= 0 and int index)
-                quoted.Append('\\').Append(EscapeLetters[index]);
-            else if (isValid && IsPrintable(rune))
-                quoted.Append(text[..length]);
-            else if (!isValid || rune.IsAscii)
-                quoted.Append(CultureInfo.InvariantCulture, $"\\x{text[0] & 0xff:x2}");
-            else
-                quoted.Append(rune.IsBmp ? $"\\u{rune.Value:x4}" : $"\\U{rune.Value:x8}");
+            output.Write(bytes[..index]);
+            bytes = bytes[(index + WriteFirstLetter(bytes[index..], output))..];
         }
 
-        return quoted.Append('"').ToString();
+        output.Write(bytes);
+    }
+
+    /// <summary>Writes every byte as an escape, such as <c>\x0a</c>.</summary>
+    public static void WriteHex(ReadOnlySpan<byte> bytes, IBufferWriter<byte> output)
+    {
+        ReadOnlySpan<byte> digits = "0123456789abcdef"u8;
+        Span<byte> text = output.GetSpan(HexEscapeBytes * bytes.Length);
+        foreach (byte each in bytes)
+        {
+            (text[0], text[1], text[2], text[3]) = ((byte)'\\', (byte)'x', digits[each >> 4], digits[each & 0xf]);
+            text = text[HexEscapeBytes..];
+        }
+
+        output.Advance(HexEscapeBytes * bytes.Length);
     }
 
     /// <summary>Removes a string literal from the start of <paramref name="rest"/> and returns its value, or returns
@@ -84,6 +104,22 @@ internal static class GoString
         }
 
         return [.. words];
+    }
+
+    /// <summary>Returns the number of bytes that the letter has. A byte that is not valid UTF-8 counts as a letter.
+    /// </summary>
+    private static int WriteFirstLetter(ReadOnlySpan<byte> bytes, IBufferWriter<byte> output)
+    {
+        bool isValid = Rune.DecodeFromUtf8(bytes, out Rune rune, out int length) == OperationStatus.Done;
+        if (Escaped.IndexOf((char)bytes[0]) is >= 0 and int index)
+            output.Write([(byte)'\\', (byte)EscapeLetters[index]]);
+        else if (isValid && IsPrintable(rune))
+            output.Write(bytes[..length]);
+        else if (!isValid || rune.IsAscii)
+            WriteHex(bytes[..1], output);
+        else
+            Encoding.UTF8.GetBytes(rune.IsBmp ? $"\\u{rune.Value:x4}" : $"\\U{rune.Value:x8}", output);
+        return isValid ? length : 1;
     }
 
     private static string? TakeEscape(ref ReadOnlySpan<char> rest)

@@ -26,7 +26,14 @@ internal sealed class ConsoleTerminal(
 
     public override void TrapSignals() => _isTrapping = true;
 
-    public override void Write(ReadOnlySpan<byte> bytes)
+    public void Dispose()
+    {
+        _input.Dispose();
+        _output.Dispose();
+        _error.Dispose();
+    }
+
+    protected override void WriteOutput(ReadOnlySpan<byte> bytes)
     {
         try
         {
@@ -36,13 +43,6 @@ internal sealed class ConsoleTerminal(
         {
             throw new CommandException(ExitCode.BrokenPipe);
         }
-    }
-
-    public void Dispose()
-    {
-        _input.Dispose();
-        _output.Dispose();
-        _error.Dispose();
     }
 
     protected override void WriteError(ReadOnlySpan<byte> bytes) => _error.Write(bytes);

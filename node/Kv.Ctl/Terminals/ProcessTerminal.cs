@@ -13,7 +13,6 @@ internal sealed class ProcessTerminal : Terminal, IDisposable
     private const int StandardError = 2;
 
     private readonly CancellationTokenSource _interrupted = new();
-    private readonly Lock _writing = new();
     private readonly PosixSignalRegistration[] _signals;
     private volatile bool _isTrapping;
     private uint[]? _savedMode;
@@ -33,19 +32,19 @@ internal sealed class ProcessTerminal : Terminal, IDisposable
 
     public override void IgnoreSystemAuthorities() => SystemAuthorities.Ignore();
 
-    public override void Write(ReadOnlySpan<byte> bytes)
+    public void Dispose()
+    {
+        Array.ForEach(_signals, signal => signal.Dispose());
+        _interrupted.Dispose();
+    }
+
+    protected override void WriteOutput(ReadOnlySpan<byte> bytes)
     {
         int error = WriteAll(StandardOutput, bytes);
         if (error == Libc.BrokenPipe)
             throw new CommandException(ExitCode.BrokenPipe);
         if (error != 0)
             throw new CommandException(ExitCode.Error, $"write /dev/stdout: {Marshal.GetPInvokeErrorMessage(error)}");
-    }
-
-    public void Dispose()
-    {
-        Array.ForEach(_signals, signal => signal.Dispose());
-        _interrupted.Dispose();
     }
 
     protected override void WriteError(ReadOnlySpan<byte> bytes) => WriteAll(StandardError, bytes);
@@ -78,18 +77,15 @@ internal sealed class ProcessTerminal : Terminal, IDisposable
     }
 
     /// <summary>Returns the error number, or 0.</summary>
-    private int WriteAll(int descriptor, ReadOnlySpan<byte> bytes)
+    private static int WriteAll(int descriptor, ReadOnlySpan<byte> bytes)
     {
-        lock (_writing)
+        while (!bytes.IsEmpty)
         {
-            while (!bytes.IsEmpty)
-            {
-                int count = (int)Libc.Write(descriptor, bytes, bytes.Length);
-                if (count >= 0)
-                    bytes = bytes[count..];
-                else if (!Libc.WaitToRetry(descriptor, Libc.Writable))
-                    return Marshal.GetLastPInvokeError();
-            }
+            int count = (int)Libc.Write(descriptor, bytes, bytes.Length);
+            if (count >= 0)
+                bytes = bytes[count..];
+            else if (!Libc.WaitToRetry(descriptor, Libc.Writable))
+                return Marshal.GetLastPInvokeError();
         }
 
         return 0;

@@ -1,4 +1,3 @@
-using System.Text;
 using Kv.Ctl.Formats;
 using Kv.Primitives;
 
@@ -7,7 +6,9 @@ namespace Kv.Ctl.Terminals;
 /// <summary>The standard streams, variables and signals of a command. Tests replace it to run in-process.</summary>
 internal abstract class Terminal(ICertificateReader certificates, OfflineCommands offline)
 {
-    private const int BatchLength = 32 * 1024;
+    private const int ReadBytesMax = 32 * 1024;
+
+    private readonly Lock _printing = new();
 
     public abstract IReadOnlyDictionary<string, string> Variables { get; }
 
@@ -20,6 +21,10 @@ internal abstract class Terminal(ICertificateReader certificates, OfflineCommand
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
+    private TextOutput Output => field ??= new TextOutput(WriteOutput);
+
+    private TextOutput Errors => field ??= new TextOutput(WriteError);
+
     /// <summary>Lets the command clean up after a signal. By default a signal ends the process at once.</summary>
     public abstract void TrapSignals();
 
@@ -28,31 +33,29 @@ internal abstract class Terminal(ICertificateReader certificates, OfflineCommand
     {
     }
 
-    public abstract void Write(ReadOnlySpan<byte> bytes);
+    /// <summary>Streams to the standard output, and has sent everything when it returns. Concurrent watches print too,
+    /// so nothing else is printed in the meantime.</summary>
+    public void Print(Action<TextOutput> write) => Print(Output, write);
 
-    public void Write(string text) => Write(RawText.Encode(text).Span);
+    public void Write(string text) => Print(output => output.Append(text));
 
-    public void WriteLine(string line = "") => Write(line + "\n");
+    public void WriteLine(string line = "") => WriteLines([line]);
 
-    public void WriteLines(IEnumerable<string> lines)
+    public void WriteLines(IEnumerable<string> lines) => Print(output =>
     {
-        var batch = new StringBuilder();
         foreach (string line in lines)
-        {
-            if (batch.Append(line).Append('\n').Length < BatchLength)
-                continue;
-            Write(batch.ToString());
-            batch.Clear();
-        }
+            output.Append(line).EndLine();
+    });
 
-        Write(batch.ToString());
-    }
+    public void WriteErrorLine(string line) => Print(Errors, output => output.Append(line).EndLine());
 
-    public void WriteErrorLine(string line) => WriteError(RawText.Encode(line + "\n").Span);
-
-    public void Log(string level, string message, JsonText fields) => WriteErrorLine(new JsonText()
-        .Add("level", level).Add("ts", $"{Time.GetUtcNow():yyyy-MM-ddTHH:mm:ss.ffffff}Z").Add("logger", "etcd-client")
-        .Add("msg", message).Merge(fields).ToString());
+    public void Log(string level, string message, Func<JsonWriter, JsonWriter> fields) => Print(Errors, output =>
+    {
+        new JsonWriter(output).Object(fields, (json, fields) => fields(json
+            .Add("level", level).Add("ts", $"{Time.GetUtcNow():yyyy-MM-ddTHH:mm:ss.ffffff}Z")
+            .Add("logger", "etcd-client").Add("msg", message)));
+        output.EndLine();
+    });
 
     /// <summary>Returns null if the input ends before a line feed.</summary>
     public string? ReadLine() => ReadThroughLineFeed() is [.. var line, '\n'] ? line : null;
@@ -60,7 +63,7 @@ internal abstract class Terminal(ICertificateReader certificates, OfflineCommand
     public byte[] ReadToEnd()
     {
         using var all = new MemoryStream();
-        byte[] buffer = new byte[BatchLength];
+        byte[] buffer = new byte[ReadBytesMax];
         while (Read(buffer) is > 0 and int count)
             all.Write(buffer, 0, count);
         return all.ToArray();
@@ -85,9 +88,20 @@ internal abstract class Terminal(ICertificateReader certificates, OfflineCommand
 
     protected abstract int Read(Span<byte> buffer);
 
+    protected abstract void WriteOutput(ReadOnlySpan<byte> bytes);
+
     protected abstract void WriteError(ReadOnlySpan<byte> bytes);
 
     protected abstract void SetEcho(bool isOn);
+
+    private void Print(TextOutput output, Action<TextOutput> write)
+    {
+        lock (_printing)
+        {
+            write(output);
+            output.Flush();
+        }
+    }
 
     // Unbuffered, so that the input after a password is left for a child process.
     private string ReadThroughLineFeed()

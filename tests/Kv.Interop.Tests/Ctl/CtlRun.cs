@@ -74,14 +74,14 @@ internal sealed class CtlRun() : Terminal(new CertificateReader(), NodeCommands.
     {
     }
 
-    public override void Write(ReadOnlySpan<byte> bytes)
+    public void Dispose() => _interrupted.Cancel();
+
+    protected override void WriteOutput(ReadOnlySpan<byte> bytes)
     {
         lock (_lock)
             _output.AddRange(bytes);
         _written.Release();
     }
-
-    public void Dispose() => _interrupted.Cancel();
 
     protected override void WriteError(ReadOnlySpan<byte> bytes)
     {
