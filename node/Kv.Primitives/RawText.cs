@@ -12,6 +12,9 @@ public static class RawText
 
     public static string Decode(ReadOnlySpan<byte> bytes)
     {
+        if (Utf8.IsValid(bytes))
+            return Encoding.UTF8.GetString(bytes);
+
         char[] text = new char[bytes.Length];
         for (int length = 0; ;)
         {

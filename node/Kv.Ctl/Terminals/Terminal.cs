@@ -1,3 +1,4 @@
+using System.Buffers;
 using Kv.Ctl.Formats;
 using Kv.Primitives;
 
@@ -9,6 +10,10 @@ internal abstract class Terminal(ICertificateReader certificates, OfflineCommand
     private const int ReadBytesMax = 32 * 1024;
 
     private readonly Lock _printing = new();
+    private readonly byte[] _input = GC.AllocateUninitializedArray<byte>(ReadBytesMax);
+
+    // The part of _input that has been read from the system, but not yet by the command.
+    private ReadOnlyMemory<byte> _unread;
 
     public abstract IReadOnlyDictionary<string, string> Variables { get; }
 
@@ -57,19 +62,20 @@ internal abstract class Terminal(ICertificateReader certificates, OfflineCommand
         output.EndLine();
     });
 
-    /// <summary>Returns null if the input ends before a line feed.</summary>
-    public string? ReadLine() => ReadThroughLineFeed() is [.. var line, '\n'] ? line : null;
+    /// <summary>Returns null if the input ends before a line feed. It may read ahead.</summary>
+    public string? ReadLine() =>
+        ReadThroughLineFeed(ReadBytesMax) is [.. var line, (byte)'\n'] ? RawText.Decode(line) : null;
 
     public byte[] ReadToEnd()
     {
         using var all = new MemoryStream();
-        byte[] buffer = new byte[ReadBytesMax];
-        while (Read(buffer) is > 0 and int count)
-            all.Write(buffer, 0, count);
+        for (; HasInput(ReadBytesMax); _unread = default)
+            all.Write(_unread.Span);
         return all.ToArray();
     }
 
-    public string ReadPassword() => ReadThroughLineFeed().TrimEnd('\r', '\n');
+    /// <summary>Reads single bytes, so that the input after the password is left for another process.</summary>
+    public string ReadPassword() => RawText.Decode(ReadThroughLineFeed(readBytesMax: 1)).TrimEnd('\r', '\n');
 
     public string AskPassword(string prompt)
     {
@@ -103,13 +109,25 @@ internal abstract class Terminal(ICertificateReader certificates, OfflineCommand
         }
     }
 
-    // Unbuffered, so that the input after a password is left for a child process.
-    private string ReadThroughLineFeed()
+    private ReadOnlySpan<byte> ReadThroughLineFeed(int readBytesMax)
     {
-        List<byte> line = [];
-        Span<byte> next = [0];
-        while (next[0] != '\n' && Read(next) > 0)
-            line.Add(next[0]);
-        return RawText.Decode([.. line]);
+        var line = new ArrayBufferWriter<byte>();
+        while (line.WrittenSpan is not [.., (byte)'\n'] && HasInput(readBytesMax))
+        {
+            int length = _unread.Span.IndexOf((byte)'\n') is >= 0 and int index ? index + 1 : _unread.Length;
+            _unread[..length].CopyTo(line.GetMemory(length));
+            line.Advance(length);
+            _unread = _unread[length..];
+        }
+
+        return line.WrittenSpan;
+    }
+
+    /// <summary>Reads more if nothing is left. Returns false at the end of the input.</summary>
+    private bool HasInput(int readBytesMax)
+    {
+        if (_unread.IsEmpty)
+            _unread = _input.AsMemory(0, Read(_input.AsSpan(0, readBytesMax)));
+        return !_unread.IsEmpty;
     }
 }

@@ -4,9 +4,17 @@ using Kv.Tools.Commands;
 
 namespace Kv.Node.Tests.Cli;
 
-/// <summary>A terminal that hands each write of the standard output to the test.</summary>
+/// <summary>A terminal that reads from memory, and hands each write of the standard output to the test.</summary>
 internal sealed class MemoryTerminal() : Terminal(new CertificateReader(), NodeCommands.Run)
 {
+    /// <summary>The input that the command has not read from the system.</summary>
+    public ReadOnlyMemory<byte> Input { get; set; }
+
+    /// <summary>A pipe may return less than it is asked for.</summary>
+    public int ReadBytesMax { get; init; } = int.MaxValue;
+
+    public int ReadCount { get; private set; }
+
     public Action<ReadOnlySpan<byte>> OnOutput { get; init; } = _ => { };
 
     public override IReadOnlyDictionary<string, string> Variables { get; } = new Dictionary<string, string>();
@@ -17,7 +25,14 @@ internal sealed class MemoryTerminal() : Terminal(new CertificateReader(), NodeC
     {
     }
 
-    protected override int Read(Span<byte> buffer) => 0;
+    protected override int Read(Span<byte> buffer)
+    {
+        int count = Math.Min(Math.Min(buffer.Length, ReadBytesMax), Input.Length);
+        Input.Span[..count].CopyTo(buffer);
+        Input = Input[count..];
+        ReadCount++;
+        return count;
+    }
 
     protected override void WriteOutput(ReadOnlySpan<byte> bytes) => OnOutput(bytes);
 
