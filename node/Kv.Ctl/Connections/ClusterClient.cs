@@ -107,6 +107,12 @@ internal sealed class ClusterClient(ClientSettings settings, Terminal terminal) 
                         await LogInAsync(member, options);
                     return await attempt(member, options.WithHeaders(CreateHeaders(policy)));
                 }
+                catch (RpcException) when (!member.HasResponded && !limit.IsCancellationRequested)
+                {
+                    // Nothing was sent. The picker finds out why, and waits until the member responds.
+                    _picker.OnFailed(member);
+                    continue;
+                }
                 catch (RpcException failure) when (!limit.IsCancellationRequested)
                 {
                     OnFailed(member, failure.Status, policy);

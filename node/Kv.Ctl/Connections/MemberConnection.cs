@@ -24,6 +24,7 @@ internal sealed class MemberConnection : IDisposable
     private readonly ClientChannel _channel;
     private readonly CallInvoker _calls;
     private readonly TlsSettings _tls;
+    private volatile bool _hasResponded;
 
     public MemberConnection(string endpoint, ClientSettings settings)
     {
@@ -41,6 +42,7 @@ internal sealed class MemberConnection : IDisposable
             KeepAlivePingDelay = ToPingTime(flags.Duration(GlobalFlags.KeepAliveTime), PingIntervalMin),
             KeepAlivePingTimeout = ToPingTime(flags.Duration(GlobalFlags.KeepAliveTimeout), TimeSpan.FromSeconds(1)),
             KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests,
+            PlaintextStreamFilter = settings.Endpoints.Count == 1 ? AddGate : null,
             SslOptions = _tls.CreateOptions(Host),
             UseCookies = false,
             UseProxy = false,
@@ -55,6 +57,10 @@ internal sealed class MemberConnection : IDisposable
 
     /// <summary>Why the last attempt to connect failed; null if it succeeded.</summary>
     public string? LastError { get; private set; } = "no response";
+
+    /// <summary>Whether the server has ever shown that it speaks HTTP/2. Until then it has received no request of the
+    /// command: the only endpoint has a <see cref="PrefaceGate"/>, and one of several is checked first.</summary>
+    public bool HasResponded => _hasResponded;
 
     public KV.KVClient Keys => new(_calls);
 
@@ -88,6 +94,8 @@ internal sealed class MemberConnection : IDisposable
         }
 
         LastError = error;
+        if (error is null)
+            _hasResponded = true;
         return error is null;
     }
 
@@ -109,6 +117,11 @@ internal sealed class MemberConnection : IDisposable
         requested <= TimeSpan.Zero
             ? Timeout.InfiniteTimeSpan
             : TimeSpan.FromTicks(Math.Max(requested.Ticks, min.Ticks));
+
+    private ValueTask<Stream> AddGate(SocketsHttpPlaintextStreamFilterContext context, CancellationToken _) => new(
+        _hasResponded || context.NegotiatedHttpVersion.Major != 2
+            ? context.PlaintextStream
+            : new PrefaceGate(context.PlaintextStream, () => _hasResponded = true));
 
     // Like Go's client, a long command reconnects with its renewed certificate. The handler's TLS options are fixed,
     // but it skips its own handshake if it gets a TLS stream.

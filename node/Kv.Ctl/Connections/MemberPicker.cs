@@ -3,7 +3,8 @@ using System.Collections.Concurrent;
 namespace Kv.Ctl.Connections;
 
 /// <summary>Connects to all endpoints at once and keeps the first that responds, so a dead endpoint costs no time.
-/// After a failure the endpoints race again, and those that have failed more often start later.</summary>
+/// After a failure the endpoints race again, and those that have failed more often start later. With only
+/// one endpoint there is no choice, so it is checked only after a failure.</summary>
 internal sealed class MemberPicker(ClientSettings settings) : IDisposable
 {
     private const int HandicapsMax = 4;
@@ -19,13 +20,15 @@ internal sealed class MemberPicker(ClientSettings settings) : IDisposable
     private MemberConnection? _current;
 
     /// <summary>Why no endpoint can be reached; empty while one is in use.</summary>
-    public string ConnectionErrors => _current is not null ? "" : string.Join(
+    public string ConnectionErrors => _current is { HasResponded: true } ? "" : string.Join(
         "; ", _members.Where(each => each.LastError is not null).Select(each => $"{each.Endpoint}: {each.LastError}"));
 
     public async Task<MemberConnection> PickAsync(CancellationToken cancellationToken)
     {
         if (Volatile.Read(ref _current) is { } current)
             return current;
+        if (_members is [var only] && _failureCounts.IsEmpty)
+            return _current = only;
         using var race = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         Task<MemberConnection> first = await Task.WhenAny(_members.Select(member => ReachAsync(member, race.Token)));
         await race.CancelAsync();

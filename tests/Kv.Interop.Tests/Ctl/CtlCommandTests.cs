@@ -153,7 +153,8 @@ public sealed class CtlCommandTests : IAsyncLifetime
     {
         using var terminal = new CtlRun();
         using var context = new CommandContext(new Arguments(GlobalFlags.All, ["--endpoints", Endpoint]), terminal);
-        int attempts = 0;
+        int attempts = 1;
+        await context.Client.ReadAsync(FailEveryOtherTime); // Until the member has responded, nothing counts as sent.
         await Assert.ThrowsAsync<RequestException>(() => context.Client.WriteAsync(FailEveryOtherTime));
         attempts = 0;
         await context.Client.ReadAsync(FailEveryOtherTime);
@@ -172,7 +173,10 @@ public sealed class CtlCommandTests : IAsyncLifetime
         using var context = new CommandContext(new Arguments(GlobalFlags.All, ["--endpoints", Endpoint]), terminal);
         using var withToken = new CommandContext(
             new Arguments(GlobalFlags.All, ["--endpoints", Endpoint, "--auth-jwt-token=old"]), terminal);
-        int attempts = 0;
+        int attempts = 1;
+        await context.Client.ReadAsync(FailEveryOtherTime);
+        attempts = 1;
+        await withToken.Client.ReadAsync(FailEveryOtherTime);
 
         await context.Client.WriteAsync(FailEveryOtherTime);
         await Assert.ThrowsAsync<RequestException>(() => withToken.Client.WriteAsync(FailEveryOtherTime));
