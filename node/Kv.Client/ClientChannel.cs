@@ -26,7 +26,10 @@ public sealed class ClientChannel : ChannelBase, IDisposable
         options.HttpHandler = new OpaqueHandler(options.HttpHandler ?? CreateHandler());
         _channel = GrpcChannel.ForAddress(address, options);
         _invoker = _channel.Intercept(new FailureInterceptor());
+        Direct = new DirectCalls(_channel);
     }
+
+    public DirectCalls Direct { get; }
 
     /// <summary>Creates the default handler, for callers that need to adjust it.</summary>
     public static SocketsHttpHandler CreateHandler() => new()

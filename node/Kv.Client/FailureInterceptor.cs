@@ -12,9 +12,22 @@ internal sealed class FailureInterceptor : Interceptor
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
         TRequest request,
         ClientInterceptorContext<TRequest, TResponse> context,
-        AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
+        AsyncUnaryCallContinuation<TRequest, TResponse> continuation) => Unary(() => continuation(request, context));
+
+    public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
+        TRequest request,
+        ClientInterceptorContext<TRequest, TResponse> context,
+        AsyncServerStreamingCallContinuation<TRequest, TResponse> continuation) =>
+        ServerStreaming(() => continuation(request, context));
+
+    public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(
+        ClientInterceptorContext<TRequest, TResponse> context,
+        AsyncDuplexStreamingCallContinuation<TRequest, TResponse> continuation) =>
+        DuplexStreaming(() => continuation(context));
+
+    public static AsyncUnaryCall<TResponse> Unary<TResponse>(Func<AsyncUnaryCall<TResponse>> start)
     {
-        AsyncUnaryCall<TResponse> call = Start(() => continuation(request, context));
+        AsyncUnaryCall<TResponse> call = Start(start);
         return new(
             TranslateAsync(call.ResponseAsync),
             _ => TranslateAsync(call.ResponseHeadersAsync),
@@ -24,12 +37,10 @@ internal sealed class FailureInterceptor : Interceptor
             call);
     }
 
-    public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
-        TRequest request,
-        ClientInterceptorContext<TRequest, TResponse> context,
-        AsyncServerStreamingCallContinuation<TRequest, TResponse> continuation)
+    public static AsyncServerStreamingCall<TResponse> ServerStreaming<TResponse>(
+        Func<AsyncServerStreamingCall<TResponse>> start)
     {
-        AsyncServerStreamingCall<TResponse> call = Start(() => continuation(request, context));
+        AsyncServerStreamingCall<TResponse> call = Start(start);
         return new(
             new Reader<TResponse>(call.ResponseStream),
             _ => TranslateAsync(call.ResponseHeadersAsync),
@@ -39,11 +50,10 @@ internal sealed class FailureInterceptor : Interceptor
             call);
     }
 
-    public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(
-        ClientInterceptorContext<TRequest, TResponse> context,
-        AsyncDuplexStreamingCallContinuation<TRequest, TResponse> continuation)
+    public static AsyncDuplexStreamingCall<TRequest, TResponse> DuplexStreaming<TRequest, TResponse>(
+        Func<AsyncDuplexStreamingCall<TRequest, TResponse>> start)
     {
-        AsyncDuplexStreamingCall<TRequest, TResponse> call = Start(() => continuation(context));
+        AsyncDuplexStreamingCall<TRequest, TResponse> call = Start(start);
         return new(
             new Writer<TRequest>(call.RequestStream),
             new Reader<TResponse>(call.ResponseStream),

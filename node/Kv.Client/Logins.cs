@@ -12,11 +12,16 @@ public static class Logins
 
     /// <returns>The token; null if authentication is off, so that none is needed.</returns>
     /// <exception cref="RpcException">The login failed.</exception>
-    public static async Task<string?> TokenAsync(Auth.AuthClient auth, AuthenticateRequest login, CallOptions options)
+    public static async Task<string?> TokenAsync(
+        Auth.AuthClient auth, AuthenticateRequest login, CallOptions options) =>
+        await TokenAsync(auth.AuthenticateAsync(login, options).ResponseAsync);
+
+    /// <inheritdoc cref="TokenAsync(Auth.AuthClient, AuthenticateRequest, CallOptions)"/>
+    public static async Task<string?> TokenAsync(Task<AuthenticateResponse> login)
     {
         try
         {
-            return (await auth.AuthenticateAsync(login, options)).Token;
+            return (await login).Token;
         }
         catch (RpcException refused) when (Says(refused, "authentication is not enabled"))
         {

@@ -80,8 +80,9 @@ internal sealed class PathSearch(TrustAnchors anchors, PresentedChain presented,
     // Matching key IDs come first, then pairs in which one ID is missing, and differing IDs come last.
     private static IEnumerable<ParsedCertificate> LikeliestFirst(
         IEnumerable<ParsedCertificate> candidates, ParsedCertificate child) => candidates
-        .OrderBy(candidate => candidate.SubjectKeyId != child.AuthorityKeyId)
-        .ThenBy(candidate => candidate.SubjectKeyId.Length > 0 && child.AuthorityKeyId.Length > 0);
+        .OrderBy(candidate => (
+            Differs: candidate.SubjectKeyId != child.AuthorityKeyId,
+            HasBoth: candidate.SubjectKeyId.Length > 0 && child.AuthorityKeyId.Length > 0));
 
     private bool CanExtendPath(ParsedCertificate candidate, bool isAnchor)
     {

@@ -27,9 +27,11 @@ public sealed class PresentedChain
     {
         ArgumentNullException.ThrowIfNull(chain);
         X509Certificate2[] sent = [leaf, .. chain.ChainPolicy.ExtraStore];
-        IEnumerable<X509Certificate2> installed = chain.ChainElements.Skip(1)
-            .Select(element => element.Certificate)
-            .Where(element => !Array.Exists(sent, each => ParsedCertificate.AreSame(each, element)));
+        X509Certificate2[] installed =
+        [
+            .. chain.ChainElements.Select(element => element.Certificate).Skip(1)
+                .Where(element => !Array.Exists(sent, each => ParsedCertificate.AreSame(each, element))),
+        ];
         return new PresentedChain(sent, installed);
     }
 }

@@ -23,14 +23,13 @@ internal static class AuthCommands
         ClusterClient client = context.Client;
         try
         {
-            await client.WriteAsync((member, call) => member.Auth.AuthEnableAsync(new(), call));
+            await client.WriteAsync(Rpc.AuthEnable, new());
         }
         catch (RequestException failure) when (failure.Message == "etcdserver: root user does not have root role")
         {
-            await client.WriteAsync((member, call) => member.Auth.RoleAddAsync(new() { Name = Root }, call));
-            await client.WriteAsync(
-                (member, call) => member.Auth.UserGrantRoleAsync(new() { User = Root, Role = Root }, call));
-            await client.WriteAsync((member, call) => member.Auth.AuthEnableAsync(new(), call));
+            await client.WriteAsync(Rpc.RoleAdd, new() { Name = Root });
+            await client.WriteAsync(Rpc.UserGrantRole, new() { User = Root, Role = Root });
+            await client.WriteAsync(Rpc.AuthEnable, new());
         }
 
         context.Terminal.WriteLine("Authentication Enabled");
@@ -39,14 +38,14 @@ internal static class AuthCommands
     private static async Task DisableAsync(CommandContext context)
     {
         context.Require(0, "auth disable command does not accept any arguments");
-        await context.Client.WriteAsync((member, call) => member.Auth.AuthDisableAsync(new(), call));
+        await context.Client.WriteAsync(Rpc.AuthDisable, new());
         context.Terminal.WriteLine("Authentication Disabled");
     }
 
     private static async Task StatusAsync(CommandContext context)
     {
         context.Require(0, "auth status command does not accept any arguments");
-        var status = await context.Client.ReadAsync((member, call) => member.Auth.AuthStatusAsync(new(), call));
+        var status = await context.Client.ReadAsync(Rpc.AuthStatus, new());
         context.Printer.Print(
             status, $"Authentication Status: {Responses.Show(status.Enabled)}", $"AuthRevision: {status.AuthRevision}");
     }

@@ -52,7 +52,7 @@ internal sealed class CheckCommands(CommandContext context, string prefix)
     private async Task RunAsync(Func<CheckCommands, Task<Verdict>> measure)
     {
         var existing = await context.Client.ReadAsync(
-            (member, call) => member.Keys.RangeAsync(new() { Key = _span.Key, RangeEnd = _span.End, Limit = 1 }, call));
+            Rpc.Range, new() { Key = _span.Key, RangeEnd = _span.End, Limit = 1 });
         if (existing.Kvs.Count > 0)
         {
             throw new CommandException(
@@ -135,26 +135,23 @@ internal sealed class CheckCommands(CommandContext context, string prefix)
 
     private async Task CleanUpAsync()
     {
-        var deleted = await SendAsync(context.Client, (member, call) =>
-            member.Keys.DeleteRangeAsync(new() { Key = _span.Key, RangeEnd = _span.End }, call));
+        var deleted = await context.Client.CallAsync(
+            Rpc.DeleteRange, new() { Key = _span.Key, RangeEnd = _span.End }, Cleanup, CancellationToken.None);
         if (context.Arguments.IsOn(Compact))
         {
             long revision = deleted.Header.Revision;
             context.Terminal.WriteLine($"Compacting with revision {revision}");
-            await SendAsync(context.Client, (member, call) =>
-                member.Keys.CompactAsync(new() { Revision = revision, Physical = true }, call));
+            await context.Client.CallAsync(
+                Rpc.Compact, new() { Revision = revision, Physical = true }, Cleanup, CancellationToken.None);
             context.Terminal.WriteLine($"Compacted with revision {revision}");
         }
 
         foreach (string url in context.Arguments.IsOn(Defragment) ? context.Settings.Endpoints : [])
         {
             context.Terminal.WriteLine($"Defragmenting \"{url}\"");
-            await SendAsync(context.Connect(url), (member, call) => member.Maintenance.DefragmentAsync(new(), call));
+            await context.Connect(url).CallAsync(Rpc.Defragment, new(), Cleanup, CancellationToken.None);
             context.Terminal.WriteLine($"Defragmented \"{url}\"");
         }
-
-        static Task<T> SendAsync<T>(ClusterClient client, UnaryCall<T> call) =>
-            client.CallAsync(call, Cleanup, CancellationToken.None);
     }
 
     private static string[] DescribeErrors(WriteLoad load) => load.ErrorCounts.IsEmpty

@@ -39,8 +39,7 @@ internal static class EndpointCommands
             return context.Settings.Endpoints;
         try
         {
-            var list = await context.Client.ReadAsync(
-                (member, call) => member.Cluster.MemberListAsync(new() { Linearizable = true }, call));
+            var list = await context.Client.ReadAsync(Rpc.MemberList, new() { Linearizable = true });
             return [.. list.Members.SelectMany(member => member.ClientURLs)];
         }
         catch (RequestException failure)
@@ -68,7 +67,7 @@ internal static class EndpointCommands
         string? error = null;
         try
         {
-            await client.ReadAsync((member, call) => member.Keys.RangeAsync(new() { Key = "health".ToBytes() }, call));
+            await client.ReadAsync(Rpc.Range, new() { Key = "health".ToBytes() });
         }
         catch (CommandException failure)
         {
@@ -84,7 +83,7 @@ internal static class EndpointCommands
     {
         try
         {
-            var list = await client.ReadAsync((member, call) => member.Maintenance.AlarmAsync(new(), call));
+            var list = await client.ReadAsync(Rpc.Alarm, new());
             return list.Alarms.Count == 0
                 ? ""
                 : "Active Alarm(s): " + string.Concat(list.Alarms.Select(each => Responses.Show(each.Alarm) + " "));
@@ -97,8 +96,7 @@ internal static class EndpointCommands
 
     private static Task StatusAsync(CommandContext context) => QueryAsync(context, "status", StatusTitles, async url =>
     {
-        var status = await context.Connect(url).ReadAsync(
-            (member, call) => member.Maintenance.StatusAsync(new(), call));
+        var status = await context.Connect(url).ReadAsync(Rpc.Status, new());
         return new EndpointRow(
             ToCells(url, status),
             json => json.Set("Endpoint", url).AddObject("Status", status, JsonFormat.Response),
@@ -109,8 +107,7 @@ internal static class EndpointCommands
         QueryAsync(context, "hash", ["endpoint", "hash", "hash revision"], async url =>
         {
             var request = new HashKVRequest { Revision = context.Arguments.Number(Revision) };
-            var hash = await context.Connect(url).ReadAsync(
-                (member, call) => member.Maintenance.HashKVAsync(request, call));
+            var hash = await context.Connect(url).ReadAsync(Rpc.HashKV, request);
             return new EndpointRow(
                 [url, hash.Hash, hash.HashRevision],
                 json => json.Set("Endpoint", url).AddObject("HashKV", hash, JsonFormat.Response),

@@ -141,11 +141,11 @@ internal static class KeyCommands
         var policy = new CallPolicy(IsRepeatable: true, client.CommandTimeout);
         context.Printer.PrintKeys(context.Arguments.IsOn(Streamed)
             ? await client.RunAsync(ReadChunksAsync, policy, context.Terminal.Interrupted)
-            : await client.ReadAsync((member, call) => member.Keys.RangeAsync(request, call)));
+            : await client.ReadAsync(Rpc.Range, request));
 
         async Task<RangeResponse> ReadChunksAsync(MemberConnection member, CallOptions options)
         {
-            using var call = member.Keys.RangeStream(request, options);
+            using var call = member.OpenStream(Rpc.RangeStream, request, options);
             var whole = new RangeResponse();
             await foreach (RangeStreamResponse chunk in call.ResponseStream.ReadAllAsync())
                 whole.MergeFrom(chunk.RangeResponse);
@@ -156,14 +156,14 @@ internal static class KeyCommands
     private static async Task PutAsync(CommandContext context)
     {
         PutRequest request = ParsePut(context.Arguments, context.Terminal.ReadToEnd);
-        var response = await context.Client.WriteAsync((member, call) => member.Keys.PutAsync(request, call));
+        var response = await context.Client.WriteAsync(Rpc.Put, request);
         context.Printer.PrintKeys(response);
     }
 
     private static async Task DeleteAsync(CommandContext context)
     {
         DeleteRangeRequest request = await ParseDeleteAsync(context.Arguments, context.Terminal);
-        var response = await context.Client.WriteAsync((member, call) => member.Keys.DeleteRangeAsync(request, call));
+        var response = await context.Client.WriteAsync(Rpc.DeleteRange, request);
         context.Printer.PrintKeys(response);
     }
 
@@ -171,7 +171,7 @@ internal static class KeyCommands
     {
         long revision = GoNumber.Parse(context.Require(1, "compaction command needs 1 argument")[0], 10);
         var request = new CompactionRequest { Revision = revision, Physical = context.Arguments.IsOn(Physical) };
-        await context.Client.WriteAsync((member, call) => member.Keys.CompactAsync(request, call));
+        await context.Client.WriteAsync(Rpc.Compact, request);
         context.Terminal.WriteLine($"compacted revision {revision}");
     }
 

@@ -27,7 +27,7 @@ internal static class LeaseCommands
     {
         string text = context.Require(1, "lease grant command needs TTL argument")[0];
         var request = new LeaseGrantRequest { TTL = GoNumber.Parse(text, 10, fault => $"bad TTL ({fault})") };
-        var lease = await context.Client.ReadAsync((member, call) => member.Leases.LeaseGrantAsync(request, call))
+        var lease = await context.Client.ReadAsync(Rpc.LeaseGrant, request)
             .OrFailAsync(ExitCode.Error, "failed to grant lease");
         context.Printer.Print(lease, $"{Name(lease.ID)} granted with TTL({lease.TTL}s)");
     }
@@ -35,7 +35,7 @@ internal static class LeaseCommands
     private static async Task RevokeAsync(CommandContext context)
     {
         var request = new LeaseRevokeRequest { ID = ParseId(context, "lease revoke command needs 1 argument") };
-        var response = await context.Client.ReadAsync((member, call) => member.Leases.LeaseRevokeAsync(request, call))
+        var response = await context.Client.ReadAsync(Rpc.LeaseRevoke, request)
             .OrFailAsync(ExitCode.Error, "failed to revoke lease");
         context.Printer.Print(response, $"{Name(request.ID)} revoked");
     }
@@ -44,7 +44,7 @@ internal static class LeaseCommands
     {
         long id = ParseId(context, "lease timetolive command needs lease ID as argument");
         var request = new LeaseTimeToLiveRequest { ID = id, Keys = context.Arguments.IsOn(Keys) };
-        var lease = await context.Client.ReadAsync((member, call) => member.Leases.LeaseTimeToLiveAsync(request, call))
+        var lease = await context.Client.ReadAsync(Rpc.LeaseTimeToLive, request)
             .OrFailAsync(ExitCode.BadConnection);
         string keys = request.Keys ? $", attached keys({Responses.Show(lease.Keys.Select(GoString.ToText))})" : "";
         context.Printer.Print(lease, lease is { GrantedTTL: 0, TTL: -1 }
@@ -54,7 +54,7 @@ internal static class LeaseCommands
 
     private static async Task ListAsync(CommandContext context)
     {
-        var list = await context.Client.ReadAsync((member, call) => member.Leases.LeaseLeasesAsync(new(), call))
+        var list = await context.Client.ReadAsync(Rpc.LeaseLeases, new())
             .OrFailAsync(ExitCode.BadConnection);
         context.Printer.Print(
             list, [$"found {list.Leases.Count} leases", .. list.Leases.Select(lease => GoNumber.ToLeaseId(lease.ID))]);

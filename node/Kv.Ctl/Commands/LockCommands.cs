@@ -55,7 +55,8 @@ internal static class LockCommands
         ClusterClient client = context.Client;
         context.Terminal.TrapSignals();
         LeaseGrantResponse lease = await client.CallAsync(
-            (member, call) => member.Leases.LeaseGrantAsync(new() { TTL = claim.Seconds }, call),
+            Rpc.LeaseGrant,
+            new() { TTL = claim.Seconds },
             new(IsRepeatable: true, TimeLimit: null),
             context.Terminal.Interrupted);
 
@@ -99,7 +100,8 @@ internal static class LockCommands
         try
         {
             await client.CallAsync(
-                (member, call) => member.Leases.LeaseRevokeAsync(new() { ID = lease }, call),
+                Rpc.LeaseRevoke,
+                new() { ID = lease },
                 new(IsRepeatable: true, client.CommandTimeout),
                 CancellationToken.None);
         }

@@ -26,9 +26,7 @@ internal sealed class LockQueue(ClusterClient client, string name)
             Failure = { new RequestOp { RequestRange = own } },
         };
         TxnResponse joined = await client.CallAsync(
-            (member, call) => member.Keys.TxnAsync(join, call),
-            new(IsRepeatable: true, TimeLimit: null),
-            cancellationToken);
+            Rpc.Txn, join, new(IsRepeatable: true, TimeLimit: null), cancellationToken);
         RangeRequest ahead = First(SortOrder.Descend);
         ahead.MaxCreateRevision =
             (joined.Succeeded ? joined.Header.Revision : joined.Responses[0].ResponseRange.Kvs[0].CreateRevision) - 1;

@@ -58,7 +58,7 @@ internal static class MaintenanceCommands
     }
 
     private static Task<AlarmResponse> SendAsync(CommandContext context, AlarmRequest request) =>
-        context.Client.ReadAsync((member, call) => member.Maintenance.AlarmAsync(request, call));
+        context.Client.ReadAsync(Rpc.Alarm, request);
 
     private static void Print(CommandContext context, AlarmResponse list) => context.Printer.Print(
         list, list.Alarms.Select(each => $"memberID:{each.MemberID} alarm:{Responses.Show(each.Alarm)}"));
@@ -77,8 +77,7 @@ internal static class MaintenanceCommands
             long start = Stopwatch.GetTimestamp();
             try
             {
-                await context.Connect(endpoint).WriteAsync(
-                    (member, call) => member.Maintenance.DefragmentAsync(new(), call));
+                await context.Connect(endpoint).WriteAsync(Rpc.Defragment, new());
                 context.Terminal.WriteLine($"Finished defragmenting {Describe()}");
             }
             catch (RequestException failure)
@@ -100,10 +99,10 @@ internal static class MaintenanceCommands
         var request = new MoveLeaderRequest { TargetID = GoNumber.ParseMemberId(text, fault => fault) };
         foreach (ClusterClient client in context.Settings.Endpoints.Select(context.Connect))
         {
-            var status = await client.ReadAsync((member, call) => member.Maintenance.StatusAsync(new(), call));
+            var status = await client.ReadAsync(Rpc.Status, new());
             if (status.Leader != status.Header.MemberId)
                 continue;
-            var response = await client.WriteAsync((member, call) => member.Maintenance.MoveLeaderAsync(request, call));
+            var response = await client.WriteAsync(Rpc.MoveLeader, request);
             context.Printer.Print(response, $"Leadership transferred from {status.Leader:x} to {request.TargetID:x}");
             return;
         }
@@ -122,8 +121,7 @@ internal static class MaintenanceCommands
                 [var given] => given,
                 _ => throw CommandException.BadArguments("too many arguments"),
             };
-            var response = await context.Client.WriteAsync((member, call) =>
-                member.Maintenance.DowngradeAsync(new() { Action = action, Version = version }, call));
+            var response = await context.Client.WriteAsync(Rpc.Downgrade, new() { Action = action, Version = version });
             context.Printer.Print(
                 response, $"Downgrade {usage.Split(' ')[0]} success, cluster version {response.Version}");
         });

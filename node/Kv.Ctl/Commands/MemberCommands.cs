@@ -1,4 +1,5 @@
 using Etcdserverpb;
+using Kv.Ctl.Connections;
 using Kv.Ctl.Parsing;
 using static Kv.Ctl.Parsing.CommandException;
 
@@ -34,7 +35,7 @@ internal static class MemberCommands
 
         string name = context.Require(1, "member name not provided")[0];
         var request = new MemberAddRequest { PeerURLs = { ParseUrls(flags) }, IsLearner = flags.IsOn(Learner) };
-        var response = await context.Client.WriteAsync((member, call) => member.Cluster.MemberAddAsync(request, call));
+        var response = await context.Client.WriteAsync(Rpc.MemberAdd, request);
         Member added = response.Member;
         var peers = response.Members.SelectMany(
             member => member.PeerURLs, (member, url) => $"{(member.ID == added.ID ? name : member.Name)}={url}");
@@ -51,29 +52,28 @@ internal static class MemberCommands
     private static async Task RemoveAsync(CommandContext context)
     {
         var request = new MemberRemoveRequest { ID = ParseId(context) };
-        var result = await context.Client.WriteAsync((member, call) => member.Cluster.MemberRemoveAsync(request, call));
+        var result = await context.Client.WriteAsync(Rpc.MemberRemove, request);
         context.Printer.Print(result, Describe(request.ID, "removed from", result.Header));
     }
 
     private static async Task UpdateAsync(CommandContext context)
     {
         var request = new MemberUpdateRequest { ID = ParseId(context), PeerURLs = { ParseUrls(context.Arguments) } };
-        var result = await context.Client.WriteAsync((member, call) => member.Cluster.MemberUpdateAsync(request, call));
+        var result = await context.Client.WriteAsync(Rpc.MemberUpdate, request);
         context.Printer.Print(result, Describe(request.ID, "updated in", result.Header));
     }
 
     private static async Task PromoteAsync(CommandContext context)
     {
         ulong id = ParseId(context);
-        var result = await context.Client.WriteAsync(
-            (member, call) => member.Cluster.MemberPromoteAsync(new() { ID = id }, call));
+        var result = await context.Client.WriteAsync(Rpc.MemberPromote, new() { ID = id });
         context.Printer.Print(result, Describe(id, "promoted in", result.Header));
     }
 
     private static async Task ListAsync(CommandContext context)
     {
         var request = new MemberListRequest { Linearizable = !KeyCommands.IsSerializable(context.Arguments) };
-        var list = await context.Client.ReadAsync((member, call) => member.Cluster.MemberListAsync(request, call));
+        var list = await context.Client.ReadAsync(Rpc.MemberList, request);
         string[] titles = ["ID", "status", "name", "peer addrs", "client addrs", "is learner"];
         if (!context.Printer.TryPrintTable(titles, list.Members.Select(ToRow)))
             context.Printer.Print(list);

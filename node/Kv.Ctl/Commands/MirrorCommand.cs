@@ -95,10 +95,7 @@ internal sealed class MirrorCommand(CommandContext context, ClusterClient destin
     private async Task CommitAsync(Event[] changes)
     {
         var request = new TxnRequest { Success = { changes.Select(ToOperation) } };
-        await destination.CallAsync(
-            (member, call) => member.Keys.TxnAsync(request, call),
-            new(IsRepeatable: false, TimeLimit: null),
-            _cancellationToken);
+        await destination.CallAsync(Rpc.Txn, request, new(IsRepeatable: false, TimeLimit: null), _cancellationToken);
         Interlocked.Add(ref _changeCount, changes.Length);
     }
 

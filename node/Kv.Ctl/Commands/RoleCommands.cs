@@ -1,5 +1,6 @@
 using Authpb;
 using Etcdserverpb;
+using Kv.Ctl.Connections;
 using Kv.Ctl.Parsing;
 using static Kv.Ctl.Parsing.CommandException;
 using Access = Authpb.Permission.Types.Type;
@@ -30,7 +31,7 @@ internal static class RoleCommands
     public static async Task ShowAsync(CommandContext context, string name)
     {
         var request = new AuthRoleGetRequest { Role = name };
-        var role = await context.Client.ReadAsync((member, call) => member.Auth.RoleGetAsync(request, call));
+        var role = await context.Client.ReadAsync(Rpc.RoleGet, request);
         IEnumerable<Permission> all = name == AuthCommands.Root && role.Perm.Count == 0
             ? [new Permission { PermType = Access.Readwrite, RangeEnd = KeySpan.Unbounded }]
             : role.Perm;
@@ -42,21 +43,21 @@ internal static class RoleCommands
     private static async Task AddAsync(CommandContext context)
     {
         var request = new AuthRoleAddRequest { Name = RequireName(context, "add") };
-        var response = await context.Client.WriteAsync((member, call) => member.Auth.RoleAddAsync(request, call));
+        var response = await context.Client.WriteAsync(Rpc.RoleAdd, request);
         context.Printer.Print(response, $"Role {request.Name} created");
     }
 
     private static async Task DeleteAsync(CommandContext context)
     {
         var request = new AuthRoleDeleteRequest { Role = RequireName(context, "delete") };
-        var response = await context.Client.WriteAsync((member, call) => member.Auth.RoleDeleteAsync(request, call));
+        var response = await context.Client.WriteAsync(Rpc.RoleDelete, request);
         context.Printer.Print(response, $"Role {request.Role} deleted");
     }
 
     private static async Task ListAsync(CommandContext context)
     {
         context.Require(0, "role list command requires no arguments");
-        var list = await context.Client.ReadAsync((member, call) => member.Auth.RoleListAsync(new(), call));
+        var list = await context.Client.ReadAsync(Rpc.RoleList, new());
         context.Printer.Print(list, list.Roles);
     }
 
@@ -78,7 +79,7 @@ internal static class RoleCommands
         KeySpan span = ParseSpan(keys, context.Arguments);
         var permission = new Permission { PermType = access, Key = span.Key, RangeEnd = span.End };
         var response = await context.Client.WriteAsync(
-            (member, call) => member.Auth.RoleGrantPermissionAsync(new() { Name = role, Perm = permission }, call));
+            Rpc.RoleGrantPermission, new() { Name = role, Perm = permission });
         context.Printer.Print(response, $"Role {role} updated");
     }
 
@@ -87,8 +88,8 @@ internal static class RoleCommands
         if (context.Arguments.Words is not [string role, .. { Length: > 0 } keys])
             throw BadArguments("role revoke-permission command requires role name and key [endkey] as its argument");
         KeySpan span = ParseSpan(keys, context.Arguments);
-        var response = await context.Client.WriteAsync((member, call) =>
-            member.Auth.RoleRevokePermissionAsync(new() { Role = role, Key = span.Key, RangeEnd = span.End }, call));
+        var response = await context.Client.WriteAsync(
+            Rpc.RoleRevokePermission, new() { Role = role, Key = span.Key, RangeEnd = span.End });
         string subject = span.End.IsEmpty ? $"key {keys[0]}" : $"range {Interval(keys[0], span.End.ToText())}";
         context.Printer.Print(response, $"Permission of {subject} is revoked from role {role}");
     }

@@ -72,7 +72,7 @@ internal static class SnapshotCommand
     /// <summary>Returns the storage version, which servers before 3.6 leave empty.</summary>
     private static async Task<string> DownloadAsync(MemberConnection member, CallOptions options, FileStream file)
     {
-        using var call = member.Maintenance.Snapshot(new SnapshotRequest(), options);
+        using var call = member.OpenStream(Rpc.Snapshot, new SnapshotRequest(), options);
         string? version = null;
         long received = 0;
         using IDisposable? shown = TerminalProgress.Show(() => $"{received >> 20} MiB received");

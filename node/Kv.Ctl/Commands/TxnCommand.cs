@@ -1,4 +1,5 @@
 using Etcdserverpb;
+using Kv.Ctl.Connections;
 using Kv.Ctl.Parsing;
 using Kv.Ctl.Terminals;
 using static Etcdserverpb.Compare.Types;
@@ -30,7 +31,7 @@ internal static class TxnCommand
             request.Success.Add(await ParseRequestAsync(line, context.Terminal));
         foreach (string line in ReadPart(context, "failure requests (get, put, del):"))
             request.Failure.Add(await ParseRequestAsync(line, context.Terminal));
-        context.Printer.PrintKeys(await client.WriteAsync((member, call) => member.Keys.TxnAsync(request, call)));
+        context.Printer.PrintKeys(await client.WriteAsync(Rpc.Txn, request));
     }
 
     private static IEnumerable<string> ReadPart(CommandContext context, string prompt)

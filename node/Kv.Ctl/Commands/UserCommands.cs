@@ -1,4 +1,5 @@
 using Etcdserverpb;
+using Kv.Ctl.Connections;
 using Kv.Ctl.Parsing;
 using static Kv.Ctl.Parsing.CommandException;
 
@@ -38,21 +39,21 @@ internal static class UserCommands
             [var user, var password] => (user, password),
             _ => (name, ReadPassword(context, name)),
         };
-        var response = await context.Client.WriteAsync((member, call) => member.Auth.UserAddAsync(request, call));
+        var response = await context.Client.WriteAsync(Rpc.UserAdd, request);
         context.Printer.Print(response, $"User {request.Name} created");
     }
 
     private static async Task DeleteAsync(CommandContext context)
     {
         var request = new AuthUserDeleteRequest { Name = RequireName(context, "delete") };
-        var response = await context.Client.WriteAsync((member, call) => member.Auth.UserDeleteAsync(request, call));
+        var response = await context.Client.WriteAsync(Rpc.UserDelete, request);
         context.Printer.Print(response, $"User {request.Name} deleted");
     }
 
     private static async Task GetAsync(CommandContext context)
     {
         var request = new AuthUserGetRequest { Name = RequireName(context, "get") };
-        var user = await context.Client.ReadAsync((member, call) => member.Auth.UserGetAsync(request, call));
+        var user = await context.Client.ReadAsync(Rpc.UserGet, request);
         if (!context.Arguments.IsOn(Detail))
         {
             context.Printer.Print(user, $"User: {request.Name}", string.Join(' ', user.Roles.Prepend("Roles:")));
@@ -70,7 +71,7 @@ internal static class UserCommands
     private static async Task ListAsync(CommandContext context)
     {
         context.Require(0, "user list command requires no arguments");
-        var list = await context.Client.ReadAsync((member, call) => member.Auth.UserListAsync(new(), call));
+        var list = await context.Client.ReadAsync(Rpc.UserList, new());
         context.Printer.Print(list, list.Users);
     }
 
@@ -78,8 +79,7 @@ internal static class UserCommands
     {
         string name = RequireName(context, "passwd");
         var request = new AuthUserChangePasswordRequest { Name = name, Password = ReadPassword(context, name) };
-        var response = await context.Client.WriteAsync(
-            (member, call) => member.Auth.UserChangePasswordAsync(request, call));
+        var response = await context.Client.WriteAsync(Rpc.UserChangePassword, request);
         context.Printer.Print(response, "Password updated");
     }
 
@@ -87,7 +87,7 @@ internal static class UserCommands
     {
         string[] words = context.Require(2, "user grant command requires user name and role name as its argument");
         var request = new AuthUserGrantRoleRequest { User = words[0], Role = words[1] };
-        var result = await context.Client.WriteAsync((member, call) => member.Auth.UserGrantRoleAsync(request, call));
+        var result = await context.Client.WriteAsync(Rpc.UserGrantRole, request);
         context.Printer.Print(result, $"Role {request.Role} is granted to user {request.User}");
     }
 
@@ -95,7 +95,7 @@ internal static class UserCommands
     {
         string[] words = context.Require(2, "user revoke-role requires user name and role name as its argument");
         var request = new AuthUserRevokeRoleRequest { Name = words[0], Role = words[1] };
-        var result = await context.Client.WriteAsync((member, call) => member.Auth.UserRevokeRoleAsync(request, call));
+        var result = await context.Client.WriteAsync(Rpc.UserRevokeRole, request);
         context.Printer.Print(result, $"Role {request.Role} is revoked from user {request.Name}");
     }
 

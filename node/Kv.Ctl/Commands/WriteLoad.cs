@@ -54,9 +54,7 @@ internal sealed class WriteLoad(CommandContext context, string prefix, int keyBy
         try
         {
             await client.CallAsync(
-                (member, call) => member.Keys.PutAsync(request, call),
-                new(IsRepeatable: false, client.CommandTimeout),
-                CancellationToken.None);
+                Rpc.Put, request, new(IsRepeatable: false, client.CommandTimeout), CancellationToken.None);
             LatencySeconds.Enqueue(Stopwatch.GetElapsedTime(start).TotalSeconds);
         }
         catch (RequestException failure)

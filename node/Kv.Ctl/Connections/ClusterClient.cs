@@ -1,4 +1,5 @@
 using Etcdserverpb;
+using Google.Protobuf;
 using Grpc.Core;
 using Kv.Client;
 using Kv.Ctl.Options;
@@ -8,9 +9,6 @@ using Kv.Primitives;
 using Metadata = Grpc.Core.Metadata;
 
 namespace Kv.Ctl.Connections;
-
-/// <summary>Starts one attempt of a unary call.</summary>
-internal delegate AsyncUnaryCall<T> UnaryCall<T>(MemberConnection member, CallOptions options);
 
 /// <param name="IsRepeatable">Whether the call may be sent again although the server may have executed it.</param>
 /// <param name="TimeLimit">For all attempts together; null for no limit.</param>
@@ -36,21 +34,25 @@ internal sealed class ClusterClient(ClientSettings settings, Terminal terminal) 
     public TimeSpan CommandTimeout => settings.Flags.Duration(GlobalFlags.CommandTimeout);
 
     /// <summary>Sends a read, or another request that is harmless to repeat.</summary>
-    public Task<T> ReadAsync<T>(UnaryCall<T> call) =>
-        CallAsync(call, new(IsRepeatable: true, CommandTimeout), terminal.Interrupted);
+    public Task<TResponse> ReadAsync<TRequest, TResponse>(Rpc<TRequest, TResponse> rpc, TRequest request)
+        where TRequest : class, IMessage
+        where TResponse : class, IMessage, new() =>
+        CallAsync(rpc, request, new(IsRepeatable: true, CommandTimeout), terminal.Interrupted);
 
-    public Task<T> WriteAsync<T>(UnaryCall<T> call) =>
-        CallAsync(call, new(IsRepeatable: false, CommandTimeout), terminal.Interrupted);
+    public Task<TResponse> WriteAsync<TRequest, TResponse>(Rpc<TRequest, TResponse> rpc, TRequest request)
+        where TRequest : class, IMessage
+        where TResponse : class, IMessage, new() =>
+        CallAsync(rpc, request, new(IsRepeatable: false, CommandTimeout), terminal.Interrupted);
 
     /// <summary>Reads keys for a long-running command, which must outlast any outage.</summary>
     public Task<RangeResponse> GetEventuallyAsync(RangeRequest request, CancellationToken cancellationToken) =>
-        CallAsync(
-            (member, call) => member.Keys.RangeAsync(request, call),
-            new(IsRepeatable: true, TimeLimit: null),
-            cancellationToken);
+        CallAsync(Rpc.Range, request, new(IsRepeatable: true, TimeLimit: null), cancellationToken);
 
-    public Task<T> CallAsync<T>(UnaryCall<T> call, CallPolicy policy, CancellationToken cancellationToken) =>
-        RunAsync((member, options) => call(member, options).ResponseAsync, policy, cancellationToken);
+    public Task<TResponse> CallAsync<TRequest, TResponse>(
+        Rpc<TRequest, TResponse> rpc, TRequest request, CallPolicy policy, CancellationToken cancellationToken)
+        where TRequest : class, IMessage
+        where TResponse : class, IMessage, new() =>
+        RunAsync((member, options) => member.CallAsync(rpc, request, options), policy, cancellationToken);
 
     /// <summary>Runs <paramref name="attempt"/>, which may use a stream, until it succeeds or may not be retried.
     /// </summary>
@@ -158,7 +160,7 @@ internal sealed class ClusterClient(ClientSettings settings, Terminal terminal) 
     }
 
     private async Task<string> LogInAsync(MemberConnection member, CallOptions options) =>
-        _token = await Logins.TokenAsync(member.Auth, settings.Login!, options) ?? "";
+        _token = await Logins.TokenAsync(member.CallAsync(Rpc.Authenticate, settings.Login!, options)) ?? "";
 
     private Metadata CreateHeaders(CallPolicy policy)
     {

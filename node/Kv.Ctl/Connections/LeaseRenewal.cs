@@ -64,7 +64,7 @@ internal sealed class LeaseRenewal(ClusterClient client, long id)
         MemberConnection member, CallOptions options, Action<LeaseKeepAliveResponse>? renewed)
     {
         using var attempt = CancellationTokenSource.CreateLinkedTokenSource(options.CancellationToken);
-        using var call = member.Leases.LeaseKeepAlive(options.WithCancellationToken(attempt.Token));
+        using var call = member.OpenDuplex(Rpc.LeaseKeepAlive, options.WithCancellationToken(attempt.Token));
         while (true)
         {
             // A frozen member gets only part of the time, so that another can still renew the lease.

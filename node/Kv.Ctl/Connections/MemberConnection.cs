@@ -1,8 +1,7 @@
 using System.Net.Security;
 using System.Net.Sockets;
-using Etcdserverpb;
+using Google.Protobuf;
 using Grpc.Core;
-using Grpc.Core.Interceptors;
 using Grpc.Health.V1;
 using Kv.Client;
 using Kv.Ctl.Options;
@@ -18,11 +17,12 @@ internal sealed class MemberConnection : IDisposable
     // Servers close connections that ping too often. Go's gRPC client has the same lower bound.
     private static readonly TimeSpan PingIntervalMin = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(20);
+    private static readonly MethodFactory Unlimited = new(int.MaxValue, int.MaxValue);
 
     private readonly EndpointAddress _address;
     private readonly SocketsHttpHandler _handler;
     private readonly ClientChannel _channel;
-    private readonly CallInvoker _calls;
+    private readonly MethodFactory _methods;
     private readonly TlsSettings _tls;
     private volatile bool _hasResponded;
 
@@ -48,9 +48,9 @@ internal sealed class MemberConnection : IDisposable
             UseProxy = false,
         };
         _channel = new ClientChannel(_address.Url, new() { HttpHandler = _handler, MaxReceiveMessageSize = null });
-        _calls = _channel.Intercept(new MessageSizeLimits(
+        _methods = new MethodFactory(
             ToLimit(flags.Number(GlobalFlags.SendBytesMax)) ?? DefaultSendBytesMax,
-            ToLimit(flags.Number(GlobalFlags.ReceiveBytesMax)) ?? int.MaxValue));
+            ToLimit(flags.Number(GlobalFlags.ReceiveBytesMax)) ?? int.MaxValue);
     }
 
     public string Endpoint { get; }
@@ -62,19 +62,25 @@ internal sealed class MemberConnection : IDisposable
     /// command: the only endpoint has a <see cref="PrefaceGate"/>, and one of several is checked first.</summary>
     public bool HasResponded => _hasResponded;
 
-    public KV.KVClient Keys => new(_calls);
-
-    public Watch.WatchClient Watch => new(_calls);
-
-    public Lease.LeaseClient Leases => new(_calls);
-
-    public Cluster.ClusterClient Cluster => new(_calls);
-
-    public Maintenance.MaintenanceClient Maintenance => new(_calls);
-
-    public Auth.AuthClient Auth => new(_calls);
-
     private string Host => _address.Url.IdnHost.TrimEnd('.');
+
+    public async Task<TResponse> CallAsync<TRequest, TResponse>(
+        Rpc<TRequest, TResponse> rpc, TRequest request, CallOptions options)
+        where TRequest : class, IMessage
+        where TResponse : class, IMessage, new() =>
+        (TResponse)await _channel.Direct.Unary(_methods.Unary(rpc), options, request);
+
+    public AsyncServerStreamingCall<TResponse> OpenStream<TRequest, TResponse>(
+        Rpc<TRequest, TResponse> rpc, TRequest request, CallOptions options)
+        where TRequest : class, IMessage
+        where TResponse : class, IMessage, new() =>
+        _channel.Direct.ServerStreaming(_methods.Streaming(MethodType.ServerStreaming, rpc), options, request);
+
+    public AsyncDuplexStreamingCall<IMessage, TResponse> OpenDuplex<TRequest, TResponse>(
+        Rpc<TRequest, TResponse> rpc, CallOptions options)
+        where TRequest : class, IMessage
+        where TResponse : class, IMessage, new() =>
+        _channel.Direct.DuplexStreaming(_methods.Streaming(MethodType.DuplexStreaming, rpc), options);
 
     /// <summary>Returns whether the server responds to gRPC, even with an error. An open socket is not enough: the
     /// kernel accepts connections for a frozen process.</summary>
@@ -83,7 +89,8 @@ internal sealed class MemberConnection : IDisposable
         string? error = null;
         try
         {
-            await new Health.HealthClient(_channel).CheckAsync(new(), cancellationToken: cancellationToken);
+            var options = new CallOptions(cancellationToken: cancellationToken);
+            await _channel.Direct.Unary(Unlimited.Unary(Rpc.Check), options, new HealthCheckRequest());
         }
         catch (RpcException failure)
         {

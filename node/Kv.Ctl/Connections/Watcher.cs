@@ -32,7 +32,7 @@ internal sealed class Watcher(ClusterClient client, WatchCreateRequest request)
     private async Task<WatchResponse> FollowAsync(
         MemberConnection member, CallOptions options, Func<WatchResponse, Task<bool>> deliver)
     {
-        using var call = member.Watch.Watch(options);
+        using var call = member.OpenDuplex(Rpc.Watch, options);
         await call.RequestStream.SendAsync(new WatchRequest { CreateRequest = request });
         _requests = call.RequestStream;
         while (true)

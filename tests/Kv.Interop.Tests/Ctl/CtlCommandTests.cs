@@ -151,38 +151,20 @@ public sealed class CtlCommandTests : IAsyncLifetime
     [Fact]
     public async Task A_write_with_an_unknown_outcome_is_not_sent_again()
     {
-        using var terminal = new CtlRun();
-        using var context = new CommandContext(new Arguments(GlobalFlags.All, ["--endpoints", Endpoint]), terminal);
-        int attempts = 1;
-        await context.Client.ReadAsync(FailEveryOtherTime); // Until the member has responded, nothing counts as sent.
-        await Assert.ThrowsAsync<RequestException>(() => context.Client.WriteAsync(FailEveryOtherTime));
-        attempts = 0;
-        await context.Client.ReadAsync(FailEveryOtherTime);
+        var timedOut = new Status(StatusCode.Unavailable, "etcdserver: request timed out");
 
-        AsyncUnaryCall<Etcdserverpb.StatusResponse> FailEveryOtherTime(MemberConnection member, CallOptions call) =>
-            attempts++ % 2 == 0
-                ? throw new RpcException(new Status(StatusCode.Unavailable, "etcdserver: request timed out"))
-                : member.Maintenance.StatusAsync(new(), call);
+        await Assert.ThrowsAsync<RequestException>(() => FailOnceAsync(timedOut, isRepeatable: false));
+        await FailOnceAsync(timedOut, isRepeatable: true);
     }
 
     [Fact]
     public async Task A_write_is_sent_again_if_roles_changed_while_it_was_in_progress()
     {
         var stale = new Status(StatusCode.InvalidArgument, "etcdserver: revision of auth store is old");
-        using var terminal = new CtlRun();
-        using var context = new CommandContext(new Arguments(GlobalFlags.All, ["--endpoints", Endpoint]), terminal);
-        using var withToken = new CommandContext(
-            new Arguments(GlobalFlags.All, ["--endpoints", Endpoint, "--auth-jwt-token=old"]), terminal);
-        int attempts = 1;
-        await context.Client.ReadAsync(FailEveryOtherTime);
-        attempts = 1;
-        await withToken.Client.ReadAsync(FailEveryOtherTime);
 
-        await context.Client.WriteAsync(FailEveryOtherTime);
-        await Assert.ThrowsAsync<RequestException>(() => withToken.Client.WriteAsync(FailEveryOtherTime));
-
-        AsyncUnaryCall<Etcdserverpb.StatusResponse> FailEveryOtherTime(MemberConnection member, CallOptions call) =>
-            attempts++ % 2 == 0 ? throw new RpcException(stale) : member.Maintenance.StatusAsync(new(), call);
+        await FailOnceAsync(stale, isRepeatable: false);
+        await Assert.ThrowsAsync<RequestException>(
+            () => FailOnceAsync(stale, isRepeatable: false, "--auth-jwt-token=old"));
     }
 
     [Fact]
@@ -259,6 +241,22 @@ public sealed class CtlCommandTests : IAsyncLifetime
 
     private RunningCommand Launch(string program, params string[] words) =>
         new(program, words, new Dictionary<string, string> { ["ETCDCTL_ENDPOINTS"] = Endpoint });
+
+    /// <summary>Makes a call whose first attempt reaches the member, but ends with the given status.</summary>
+    private async Task FailOnceAsync(Status failure, bool isRepeatable, params string[] flags)
+    {
+        using var terminal = new CtlRun();
+        using var context = new CommandContext(
+            new Arguments(GlobalFlags.All, ["--endpoints", Endpoint, .. flags]), terminal);
+        int attempts = 0;
+        await context.Client.RunAsync(AttemptAsync, new(isRepeatable, ProgramRun.TimeMax), CancellationToken.None);
+
+        async Task<int> AttemptAsync(MemberConnection member, CallOptions options)
+        {
+            await member.CallAsync(Rpc.Status, new(), options);
+            return ++attempts == 1 ? throw new RpcException(failure) : attempts;
+        }
+    }
 
     private Task WaitForWatchersAsync(int count) =>
         Metrics.WaitForAsync(_node.Url, "etcd_debugging_mvcc_watcher_total", count);
