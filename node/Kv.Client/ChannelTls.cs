@@ -29,18 +29,35 @@ public static class ChannelTls
 
     /// <summary>Verifies a server's certificate for SslStream, and returns true.</summary>
     /// <param name="anchors">Null for the system's roots.</param>
+    /// <param name="readInstalled">Returns intermediate CAs that the platform does not know. It is called only if the
+    /// certificate is refused without them.</param>
     /// <exception cref="UntrustedServerException">The certificate is refused.</exception>
     public static bool RequireTrusted(
-        string host, TrustAnchors? anchors, X509Certificate? shown, X509Chain? chain, SslPolicyErrors errors)
+        string host,
+        TrustAnchors? anchors,
+        X509Certificate? shown,
+        X509Chain? chain,
+        SslPolicyErrors errors,
+        Func<X509Certificate2Collection>? readInstalled = null)
     {
         if (shown is not X509Certificate2 certificate || chain is null)
             throw new UntrustedServerException("tls: the server sent no certificate");
         if (!CertificateNames.MatchesHost(certificate, host))
             throw new UntrustedServerException($"x509: certificate is not valid for {host}");
-        if (anchors?.FindFault(certificate, chain, CertificateUse.Serving) is { } fault)
+        if (anchors is not null && FindFault(anchors, certificate, chain, readInstalled) is { } fault)
             throw new UntrustedServerException(fault);
         if (anchors is null && errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors))
             throw new UntrustedServerException("x509: certificate signed by unknown authority, or expired");
         return true;
+    }
+
+    private static string? FindFault(
+        TrustAnchors anchors, X509Certificate2 leaf, X509Chain chain, Func<X509Certificate2Collection>? readInstalled)
+    {
+        string? fault = anchors.FindFault(leaf, chain, CertificateUse.Serving);
+        if (fault is null || readInstalled?.Invoke() is not { Count: > 0 } installed)
+            return fault;
+        var presented = new PresentedChain([leaf, .. chain.ChainPolicy.ExtraStore], installed);
+        return anchors.Verify(presented, new VerifyOptions(CertificateUse.Serving)).Fault;
     }
 }

@@ -12,9 +12,10 @@ internal static class SystemIntermediates
 
     private static readonly Asn1Tag VersionTag = new(TagClass.ContextSpecific, 0);
 
+    /// <summary>Returns the DER encodings, and reads only as many files as the caller's enumeration needs.</summary>
     /// <param name="file">The value of <c>SSL_CERT_FILE</c>.</param>
     /// <param name="directories">The value of <c>SSL_CERT_DIR</c>.</param>
-    public static bool Exist(string? file, string? directories)
+    public static IEnumerable<byte[]> Find(string? file, string? directories)
     {
         List<string> paths = string.IsNullOrEmpty(file) ? [] : [file];
         foreach (string directory in (directories ?? UsualDirectory).Split(':'))
@@ -22,7 +23,7 @@ internal static class SystemIntermediates
 
         // Most entries of such a directory are links to the same files.
         return paths.SelectMany(path => ReadOrSkip(Resolve, path)).Distinct()
-            .Any(path => HasIntermediate(ReadOrSkip(File.ReadAllBytes, path)));
+            .SelectMany(path => FindIn(ReadOrSkip(File.ReadAllBytes, path)));
     }
 
     // A pipe or a device has no length, and must not be read.
@@ -44,8 +45,9 @@ internal static class SystemIntermediates
         }
     }
 
-    private static bool HasIntermediate(ReadOnlySpan<byte> pem)
+    private static List<byte[]> FindIn(ReadOnlySpan<byte> pem)
     {
+        List<byte[]> found = [];
         for (; PemEncoding.TryFindUtf8(pem, out PemFields block); pem = pem[block.Location.End..])
         {
             if (!pem[block.Label].SequenceEqual("CERTIFICATE"u8))
@@ -53,10 +55,10 @@ internal static class SystemIntermediates
             byte[] certificate = new byte[block.DecodedDataLength];
             Base64.DecodeFromUtf8(pem[block.Base64Data], certificate, out _, out _);
             if (IsIntermediate(certificate))
-                return true;
+                found.Add(certificate);
         }
 
-        return false;
+        return found;
     }
 
     // The fields are those of TBSCertificate in RFC 5280 §4.1.

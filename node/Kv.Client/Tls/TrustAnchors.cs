@@ -34,6 +34,14 @@ public sealed class TrustAnchors
     public string? FindFault(X509Certificate2 certificate, X509Chain chain, CertificateUse use) =>
         Verify(PresentedChain.OfHandshake(certificate, chain), new VerifyOptions(use)).Fault;
 
+    /// <summary>Returns whether a chain that ends in this certificate needs no further intermediate CA, because the
+    /// certificate is a root or names a root of the bundle as its issuer. It verifies nothing.</summary>
+    public bool IsEndOfChain(X509Certificate2 certificate)
+    {
+        var last = new ParsedCertificate(certificate);
+        return last.IsSelfIssued || WithSubject(last.Issuer).Any(anchor => anchor.IsSelfIssued);
+    }
+
     public ChainVerdict Verify(PresentedChain presented, VerifyOptions options) =>
         new PathSearch(this, presented, options).Run();
 

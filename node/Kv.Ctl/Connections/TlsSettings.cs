@@ -1,9 +1,11 @@
 using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
 using Kv.Client;
 using Kv.Client.Tls;
 using Kv.Ctl.Options;
 using Kv.Ctl.Parsing;
 using Kv.Ctl.Terminals;
+using Kv.Primitives;
 
 namespace Kv.Ctl.Connections;
 
@@ -34,7 +36,7 @@ internal sealed class TlsSettings
         try
         {
             _anchors = PathOf(flags, names.Authority) is { } path ? files.ReadAuthorities(path) : null;
-            _readIdentity = certificate is null ? null : () => files.ReadIdentity(certificate, key!);
+            _readIdentity = certificate is null ? null : () => Complete(files.ReadIdentity(certificate, key!));
             _identity = _readIdentity?.Invoke();
         }
         catch (IOException failure)
@@ -58,7 +60,8 @@ internal sealed class TlsSettings
         CertificateChainPolicy = ChainPolicies.For(_anchors),
         ClientCertificateContext = _identity,
         RemoteCertificateValidationCallback = (_, certificate, chain, errors) => SkipsVerification
-            || ChannelTls.RequireTrusted(ServerName ?? _usualName ?? host, _anchors, certificate, chain, errors),
+            || ChannelTls.RequireTrusted(
+                ServerName ?? _usualName ?? host, _anchors, certificate, chain, errors, ReadInstalled),
     };
 
     /// <summary>Returns the certificate in the files if it has been replaced since the start, or else null.</summary>
@@ -75,6 +78,20 @@ internal sealed class TlsSettings
         {
             return null; // the files are half written, or were pipes
         }
+    }
+
+    // Finding these takes a quarter of a short command's time, so it is left until a chain lacks a CA.
+    private static X509Certificate2Collection ReadInstalled() => SystemAuthorities.HiddenIntermediates;
+
+    /// <summary>Adds the intermediate CAs of the system that the certificate's file lacks.</summary>
+    private SslStreamCertificateContext Complete(SslStreamCertificateContext identity)
+    {
+        X509Certificate2 leaf = identity.TargetCertificate;
+        bool isComplete = _anchors is null || _anchors.IsEndOfChain(leaf)
+            || (identity.IntermediateCertificates is [.., var last] && _anchors.IsEndOfChain(last));
+        if (isComplete || ReadInstalled() is not { Count: > 0 } installed)
+            return identity;
+        return CertificateContexts.Create(leaf, identity.IntermediateCertificates, installed);
     }
 
     private static string? PathOf(Arguments flags, Flag flag) => flags.Text(flag) switch

@@ -30,7 +30,7 @@ internal sealed class ProcessTerminal : Terminal, IDisposable
 
     public override void TrapSignals() => _isTrapping = true;
 
-    public override void IgnoreSystemAuthorities() => SystemAuthorities.Ignore();
+    public override void IgnoreSystemAuthorities() => SystemAuthorities.Hide();
 
     public void Dispose()
     {

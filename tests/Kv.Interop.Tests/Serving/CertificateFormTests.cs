@@ -75,6 +75,27 @@ public sealed class CertificateFormTests
     }
 
     [Fact]
+    public async Task Our_etcdctl_completes_both_chains_with_an_intermediate_CA_of_the_system()
+    {
+        using var folder = new TempDirectory();
+        NodeSettings settings = Secured(folder, "a");
+        await IssueAsync(folder, Ec, "openssl x509 -in cert.pem >leaf.pem; mv leaf.pem cert.pem", settings);
+        await using NodeProcess node = await NodeProcess.StartAsync(NodeProgram.Ours, settings);
+        string[] put = ["etcdctl", $"--endpoints=https://{node.Endpoint}", .. Credentials(folder), "put", "k", "v"];
+
+        // The member neither sends the intermediate CA nor knows it. A root of the system would complete nothing.
+        ProgramRun[] runs = await Task.WhenAll(PutWithAsync("issuer.pem"), PutWithAsync("ca.pem"));
+
+        Assert.Equal("OK\n", runs[0].MustSucceed().Output);
+        Assert.Contains("unknown authority", runs[1].Errors);
+
+        Task<ProgramRun> PutWithAsync(string installed) => ProgramRun.StartAsync(
+            NodeProgram.Ours.File,
+            put,
+            environment: new Dictionary<string, string> { ["SSL_CERT_FILE"] = folder[installed] });
+    }
+
+    [Fact]
     public async Task A_mirror_trusts_the_CAs_of_the_system_for_a_destination_without_a_CA_file()
     {
         using var folder = new TempDirectory();
