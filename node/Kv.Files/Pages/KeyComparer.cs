@@ -3,7 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 namespace Kv.Files.Pages;
 
 /// <summary>Compares byte arrays by content, and supports dictionary lookups by span.</summary>
-internal sealed class KeyComparer : IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
+public sealed class KeyComparer : IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
 {
     public static readonly KeyComparer Instance = new();
 

@@ -1,7 +1,8 @@
-using Google.Protobuf;
+using System.Runtime.InteropServices;
 using Kv.Files;
 using Kv.Files.Pages;
 using Kv.Store;
+using Kv.Wire;
 
 namespace Kv.Tools.DataFiles;
 
@@ -9,50 +10,62 @@ namespace Kv.Tools.DataFiles;
 /// the data, so only a note of each row has to be sorted.</summary>
 internal sealed class HistorySummary : IRowLoader
 {
-    private readonly List<(Revision Revision, uint Checksum, int Bytes)> _rows = [];
-    private readonly Dictionary<ByteString, (Revision Revision, bool IsDelete)> _newest = [];
+    private const int NameField = 1; // of mvccpb.KeyValue
+
+    private readonly List<Row> _rows = [];
+    private readonly Dictionary<byte[], Change> _newest = [with(KeyComparer.Instance)];
 
     public ReadOnlySpan<byte> Bucket => "key"u8;
 
     public long LastRevision { get; private set; }
 
-    public long LiveKeyCount => _newest.Values.Count(static row => !row.IsDelete);
+    public long LiveKeyCount => _newest.Values.Count(static change => !change.IsDelete);
 
     public void Add(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, uint term)
     {
-        if (!Revision.TryDecode(key, out Revision revision, out bool isDelete) || ReadName(value) is not { } name)
+        if (!Revision.TryDecode(key, out Revision revision, out bool isDelete) || !TryReadName(value, out var name))
         {
             throw new CorruptDataException(
                 DamagedPart.Other, $"bucket key, row {Convert.ToHexString(key)}", "the row is invalid");
         }
 
-        _rows.Add((revision, Crc32C.Append(Crc32C.Compute(key), value), key.Length + value.Length));
+        _rows.Add(new Row(revision, Crc32C.Append(Crc32C.Compute(key), value), key.Length + value.Length));
         LastRevision = Math.Max(LastRevision, revision.Main);
         if (name.IsEmpty)
             return; // a placeholder row written by restore --bump-revision
 
-        if (!_newest.TryGetValue(name, out var known) || revision > known.Revision)
-            _newest[name] = (revision, isDelete);
+        ref Change newest = ref CollectionsMarshal.GetValueRefOrAddDefault(
+            _newest.GetAlternateLookup<ReadOnlySpan<byte>>(), name, out bool isKnown);
+        if (!isKnown || revision > newest.Revision)
+            newest = new Change(revision, isDelete);
     }
 
     /// <summary>Continues a checksum with all keys and values, in the order of the keys.</summary>
     public uint AppendTo(uint hash)
     {
-        _rows.Sort(static (left, right) => left.Revision.CompareTo(right.Revision));
+        _rows.Sort();
         foreach ((_, uint checksum, int bytes) in _rows)
             hash = Crc32C.Join(hash, checksum, bytes);
         return hash;
     }
 
-    private static ByteString? ReadName(ReadOnlySpan<byte> value)
+    private static bool TryReadName(ReadOnlySpan<byte> value, out ReadOnlySpan<byte> name)
     {
-        try
+        name = default;
+        var reader = new ProtoReader(value);
+        while (reader.MoveNext())
         {
-            return Mvccpb.KeyValue.Parser.ParseUntrusted(value).Key;
+            if (reader.Field == NameField)
+                name = reader.Span();
         }
-        catch (InvalidProtocolBufferException)
-        {
-            return null;
-        }
+
+        return !reader.IsMalformed;
+    }
+
+    private readonly record struct Change(Revision Revision, bool IsDelete);
+
+    private readonly record struct Row(Revision Revision, uint Checksum, int Bytes) : IComparable<Row>
+    {
+        public int CompareTo(Row other) => Revision.CompareTo(other.Revision);
     }
 }
