@@ -1,4 +1,3 @@
-using Kv.Files.Pages;
 using Kv.Simulation.Tests.Hosts;
 using Kv.Simulation.Tests.World;
 using Kv.Store;
