@@ -23,7 +23,7 @@ internal static class HealthSummary
         status.Problems = problems.Length == 0 ? null : [.. problems.Select(ToEntry)];
         status.Attention = problems.FirstOrDefault()?.Urgency ?? Urgencies.None;
         status.Message = (MessageOfIdleCluster(status, problems) ?? status.Message) is { } message
-            ? PrintableText.Of(message)
+            ? PrintableText.OfLines(message)
             : null;
         WriteRestorable(cluster);
     }
@@ -32,7 +32,7 @@ internal static class HealthSummary
     {
         Reason = problem.Reason,
         Urgency = problem.Urgency,
-        Message = PrintableText.Of(problem.Message),
+        Message = PrintableText.OfLines(problem.Message),
         Advice = problem.Advice,
     };
 
