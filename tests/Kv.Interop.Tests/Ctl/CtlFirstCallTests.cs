@@ -12,6 +12,7 @@ namespace Kv.Interop.Tests.Ctl;
 public sealed class CtlFirstCallTests
 {
     private const string Key = "a-key-that-must-not-be-sent";
+    private const string Preface = "PRI * HTTP/2.0";
 
     [Fact]
     public async Task One_endpoint_gets_no_health_check()
@@ -43,7 +44,7 @@ public sealed class CtlFirstCallTests
 
         Assert.Contains(cause, run.Errors);
         Assert.EndsWith("Error: context deadline exceeded\n", run.Errors);
-        Assert.StartsWith("PRI * HTTP/2.0", await received);
+        Assert.StartsWith(Preface, await received);
         Assert.DoesNotContain(Key, await received);
     }
 
@@ -84,6 +85,11 @@ public sealed class CtlFirstCallTests
             try
             {
                 using TcpClient client = await listener.AcceptTcpClientAsync(stop);
+
+                // A client that gets the answer first can reset the connection before its own bytes are read.
+                byte[] first = new byte[Preface.Length];
+                await client.GetStream().ReadExactlyAsync(first, stop);
+                received.Write(first);
                 await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes(answer), stop);
                 await client.GetStream().CopyToAsync(received, stop);
             }
