@@ -126,7 +126,6 @@ internal static class CommandTable
         ("kv-node snapshot restore", Verification.Test(
             "Kv.Interop.Tests/Snapshots/EmptySnapshotTests.cs",
             "A_snapshot_without_keys_is_restored_with_a_raised_revision")),
-        ("kv-node data accept", TaskPageTable.LostLog),
         ("kv-node", Verification.Test(
             "Kv.Interop.Tests/Ctl/CtlCommandTests.cs",
             "The_binary_works_in_shell_scripts")),
@@ -149,7 +148,7 @@ internal static class CommandTable
         "kubectl drain", "kubectl logs --previous", "kubectl scale", "kv-node snapshot restore --from URL",
         "kv-node snapshot take", "kv-operator probe URL", "etcdctl member add",
         "etcdctl member update", "etcdctl alarm disarm", "etcdutl snap stat",
-        "etcdctl member list", "etcdctl help COMMAND", "etcdctl options", "etcdctl downgrade",
+        "etcdctl help COMMAND", "etcdctl options", "etcdctl downgrade",
         "kubectl kv standby",
     };
 

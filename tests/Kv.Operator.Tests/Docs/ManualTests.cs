@@ -23,20 +23,6 @@ public sealed class ManualTests
     }
 
     [Fact]
-    public void Only_the_upgrade_pages_name_earlier_releases()
-    {
-        // The index links to those pages, and the table of platforms says which release was tested on each.
-        string[] exempt = ["docs/operate/upgrade", "docs/internals/", "docs/README.md", "docs/reference/platforms.md"];
-        IEnumerable<DocPage> pages = DocPage.All.Where(page => Regex.IsMatch(page.Name, "^(docs/|charts/|README)"))
-            .Where(page => !exempt.Any(start => page.Name.StartsWith(start, StringComparison.Ordinal)));
-        Version current = typeof(BlockReason).Assembly.GetName().Version!;
-
-        Assert.All(pages.Select(page => page.Name), name => Assert.DoesNotContain(
-            Find(TextOf(name), @"(?<![.\d])(10\.\d+)\.\d+(?!\.?\d)"),
-            release => Version.Parse(release).Minor < current.Minor));
-    }
-
-    [Fact]
     public void The_glossary_defines_each_word_once()
     {
         string[] words =

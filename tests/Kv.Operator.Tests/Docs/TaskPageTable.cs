@@ -58,7 +58,7 @@ internal static class TaskPageTable
         ($"{Damage}#Restore a damaged snapshot", LostLog),
     ];
 
-    public static Verification LostLog => Verification.Test(
+    private static Verification LostLog => Verification.Test(
         "Kv.Interop.Tests/Clusters/LostLogTests.cs", "Etcd_refuses_a_log_that_was_declared_lost_until_it_is_accepted");
 
     private static Verification DamagedWithBackup =>
