@@ -1,15 +1,16 @@
 namespace Kv.Files.Pages;
 
-/// <summary>What a write transaction changes in the file's <see cref="RowChecksum"/>.</summary>
+/// <summary>What a write transaction changes in the file's <see cref="RowChecksum"/>. That checksum is the sum of one
+/// hash for each row. The code calls such a hash a term of the sum, which has nothing to do with a Raft term.</summary>
 internal sealed class RowLedger
 {
     /// <summary>Null if it is not known.</summary>
     public uint? Change { get; private set; } = 0;
 
-    /// <summary>The term of the row that was put last.</summary>
+    /// <summary>The hash of the row that was put last.</summary>
     public uint LastAdded { get; private set; }
 
-    /// <summary>The sum of the terms of the rows that were deleted or replaced, as they were found.</summary>
+    /// <summary>The sum of the hashes of the rows that were deleted or replaced, as they were found.</summary>
     public uint Removed { get; private set; }
 
     public bool IsCorrected { get; private set; }

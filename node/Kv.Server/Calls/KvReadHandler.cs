@@ -28,7 +28,8 @@ internal sealed class KvReadHandler(
     ReadObserver observer,
     int messageBytes)
 {
-    // Twice the usual interval between commits of the database file.
+    // How long a read that lacks memory waits for pending rows to reach the database file, where they need no memory.
+    // The next commit may come later than this, and the read then reserves the memory instead.
     private static readonly TimeSpan CommitPause = TimeSpan.FromMilliseconds(200);
 
     private static readonly Marshaller<byte[]> Raw = Marshallers.Create(static bytes => bytes, static bytes => bytes);

@@ -10,9 +10,9 @@ namespace Kv.Server.Heap;
 /// <param name="keyCount">Returns the number of keys in the store.</param>
 internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> keyCount, TimeProvider time, ILogger log)
 {
-    // A collection starts at the first share of the limit. The heap is full if it stays above the second. Members
-    // before release 10.5 were full at 70%, and the further 2% hold the directory of the store's row list, so that an
-    // upgrade cannot make a member full.
+    // A collection starts at the first share of the limit. The heap is full if it stays above the second. The second
+    // share includes 2% for the directory of the store's row list. It must not be lowered, because an upgrade could
+    // then make a member full.
     private const double CollectShare = 0.8;
     private const double FullShare = 0.72;
 

@@ -5,10 +5,12 @@ namespace Kv.Store;
 /// <summary>Looks at the puts of a request before it is proposed. Thread-safe.</summary>
 public static class PutChecks
 {
-    // The largest quota cost of a compaction claim, which is one put of a revision number to the marker key.
+    // A Kubernetes API server claims each compaction by putting a revision number to the marker key, compact_rev_key.
+    // This is the largest quota cost of such a transaction.
     private const long MarkerCostMax = 320;
 
-    // The marker's history also takes memory until a compaction.
+    // Each claim leaves an older revision of the marker key, which takes memory until a compaction. A member whose
+    // memory is full still accepts claims, so this limit keeps them from using up the rest of its memory.
     private const int MarkerRevisionsMax = 50_000;
 
     public delegate bool PutTest(in PutRequestView put);

@@ -93,7 +93,8 @@ internal sealed class CheckpointSchedule(LeaseStore leases, LeaseExpiryOptions o
         }
     }
 
-    // Adds the lease to the batch if it needs a checkpoint. Returns the time of its next check.
+    // Adds the lease to the batch if it needs a checkpoint. Returns the time of its next check. The table on this class
+    // says when a lease's first checkpoint is due.
     private long Check(Lease lease, long expiry, long now)
     {
         int gap = lease.RenewalGap;
@@ -109,12 +110,14 @@ internal sealed class CheckpointSchedule(LeaseStore leases, LeaseExpiryOptions o
         if (from > now)
             return from;
 
-        // The time that a new leader adds must not accumulate.
+        // A new leader gives each inherited lease some extra time. The checkpoint must not exceed that of the previous
+        // term, because the extra time would otherwise add up over many leader changes.
         long remaining = (expiry - now + Second - 1) / Second;
         if (gap == Lease.Inherited && LeaseCheckpoint.Decode(stored, _leadership.PreviousTerm) is > 0 and var before)
             remaining = Math.Min(remaining, before);
 
-        // A wait counts down too, or each new leader would begin it again.
+        // A promoted standby gives each lease more than its TTL, to wait for the lease's client. That wait needs
+        // checkpoints too, because each new leader would otherwise begin it again.
         bool isWait = lease.IsWaiting && remaining > lease.Ttl;
         var checkpoint = new LeaseCheckpoint(lease.Id, remaining, _leadership.Term) { IsWait = isWait };
         if ((remaining < lease.Ttl || isWait) && checkpoint.Encoded != stored && TryMarkPending(lease, expiry))
@@ -123,7 +126,8 @@ internal sealed class CheckpointSchedule(LeaseStore leases, LeaseExpiryOptions o
             _earlyCount += isEarly ? 1 : 0;
         }
 
-        // The steps grow with the term, so that at least half of a short term counts.
+        // The interval between checks starts short and grows with the age of this leader's term, so that checkpoints
+        // record at least half of the time that passes even in a short term.
         long span = (isWait ? remaining : lease.Ttl) * Second;
         long step = Math.Min(now - _leadership.Start, Math.Min(span / StepsPerTtl, IntervalMax));
         return now + Math.Max(step, Math.Max(Second, leases.Count * TicksPerRow));

@@ -25,7 +25,8 @@ public sealed class BucketView(IVersionedStore store, DateTime? asOf) : IObjectS
         ? $"Replaced or hidden files could not be detected: {cause}. {Advice}".TrimEnd()
         : Advice;
 
-    /// <summary>Names the earliest change among those files; null if there is none.</summary>
+    /// <summary>A message that names the earliest change to any file that was looked up so far, and says how to read
+    /// the version before that change. It is null if no such change was found.</summary>
     public string? Advice => _earliest is { } change
         ? $"{UrlOf(change.Key)} {change.Finding}, and the bucket has an earlier version. To read that, set "
             + "--bucket-as-of, or bucketAsOf in a manifest, to a time before the change."
