@@ -72,8 +72,7 @@ public static class Names
     /// <summary>This annotation is on a claim that holds a standby's data, which no member has served yet.</summary>
     public const string Standby = "kvoperator.io/standby";
 
-    /// <summary>On the source of a switchover, this annotation holds the request to seal the cluster, so that it
-    /// refuses all writes.</summary>
+    /// <summary>On the source of a switchover, this annotation holds the request to seal the cluster.</summary>
     public const string Seal = "kvoperator.io/seal";
 
     /// <summary>On a sealed cluster, this annotation asks the operator to accept writes again. Its value is the key

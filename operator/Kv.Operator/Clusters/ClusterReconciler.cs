@@ -148,9 +148,8 @@ public sealed class ClusterReconciler(
     }
 
     /// <summary>Chooses the action of a reconcile pass from what the pass has prepared and observed, without making any
-    /// request. The result also has the record (the operator's own state in the KvCluster's status) that must be saved
-    /// before the action runs. The planner's input is kept in the cluster's in-memory state, where later steps and
-    /// other controllers read it.</summary>
+    /// request. The result also has the record that must be saved before the action runs. The planner's input is kept
+    /// in the cluster's in-memory state, where later steps and other controllers read it.</summary>
     private static PlannedPass Plan(Preparation preparation, Observation observation, ReconcileState state)
     {
         state.View = new PlanContext(preparation.Desired, observation.Observed);

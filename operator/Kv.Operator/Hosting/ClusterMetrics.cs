@@ -71,9 +71,8 @@ internal sealed class ClusterMetrics
         ObserveStandbys(meter);
     }
 
-    /// <summary>Registers the gauges for standbys. A standby is a cluster at a second site that replays the continuous
-    /// backup of a source cluster, and the gauges show how current it is and when its data last matched the
-    /// source's.</summary>
+    /// <summary>Registers the gauges for standbys. They show how current a standby is, and when its data last matched
+    /// the source's.</summary>
     private void ObserveStandbys(Meter meter)
     {
         void ObserveTime(string name, string text, Func<KvStandbyStatus, DateTime?> read) =>
@@ -97,8 +96,8 @@ internal sealed class ClusterMetrics
                 .Select(condition => Sample(each, condition.Status == "True" ? 1 : 0, ("reason", condition.Reason))));
     }
 
-    /// <summary>Registers the gauges for each cluster's archive, which is the continuous backup of its log. They show
-    /// the span of time that can be restored, the last gap, and the result of the periodic test restore.</summary>
+    /// <summary>Registers the gauges for each cluster's archive. They show the span of time that can be restored, the
+    /// last gap, and the result of the periodic trial restore.</summary>
     private void ObserveArchives(Meter meter)
     {
         void ObserveTime(string name, string text, Func<KvArchiveStatus, DateTime?> read) => Observe(

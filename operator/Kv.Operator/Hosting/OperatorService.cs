@@ -130,7 +130,7 @@ internal sealed class OperatorService(
     }
 
     /// <summary>Registers the three controllers for backups: for KvSnapshots, for each cluster's snapshot schedule, and
-    /// for each cluster's archive, which is the continuous backup of its log.</summary>
+    /// for each cluster's archive.</summary>
     private void AddBackupControllers()
     {
         var snapshots = services.GetRequiredService<KvSnapshotController>();

@@ -5,26 +5,24 @@ using Kv.Operator.Sites.Sealing;
 
 namespace Kv.Operator.Sites;
 
-/// <summary>The work that a cluster needs because it is one of a pair of sites: the source, which serves the clients,
-/// or the standby, which replays the source's log to be able to take over.</summary>
+/// <summary>The work that a cluster needs because it is the source or the standby in a pair of sites.</summary>
 internal enum SiteTask
 {
     None,
 
-    /// <summary>The cluster is the source of a standby at another site. The seal, which makes the cluster refuse all
-    /// writes so that the standby can take over, must be set or lifted.</summary>
+    /// <summary>The cluster is a source whose seal must be set or lifted.</summary>
     KeepSeal,
 
-    /// <summary>The cluster is a standby. It replays the source cluster's archive (its log backup), and reports what it
-    /// lacks to be promoted to a serving cluster.</summary>
+    /// <summary>The cluster is a standby. It replays the source cluster's archive, and reports what it lacks to be
+    /// promoted.</summary>
     StandBy,
 
-    /// <summary>The standby is being promoted to a serving cluster. Its pod must stop, so that the first member can use
-    /// its volume.</summary>
+    /// <summary>The standby is being promoted. Its pod must stop, so that the first member can use its volume.
+    /// </summary>
     Yield,
 
-    /// <summary>The former standby has formed a cluster. If it was promoted, it writes a notice into the archive (the
-    /// log backup) of the source cluster that it followed, which tells that cluster that it is replaced.</summary>
+    /// <summary>The former standby has formed a cluster. If it was promoted, it writes the source notice into its
+    /// former source's archive.</summary>
     NotifySource,
 }
 
@@ -32,10 +30,9 @@ internal enum SiteTask
 /// reconcile pass has seen.</summary>
 internal static class SitePlan
 {
-    /// <summary>Chooses the work that a cluster needs as one of two sites. The serving site may have to set or lift its
-    /// seal (its block on all writes). The standby site replays the serving site's log, frees its volume while it is
-    /// promoted, and afterwards tells the other site that it is replaced. A cluster that is paused, invalid or being
-    /// deleted gets no work.</summary>
+    /// <summary>Chooses the work that a cluster needs as one of two sites. A source may have to set or lift its seal. A
+    /// standby replays the source's archive, frees its volume while it is promoted, and afterwards writes the source
+    /// notice. A cluster that is paused, invalid or being deleted gets no work.</summary>
     public static SiteTask TaskOf(V1KvCluster cluster, PlanContext view)
     {
         if (view.Desired is not { IsPaused: false, IsDeleting: false, Problem: null })

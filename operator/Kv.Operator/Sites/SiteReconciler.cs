@@ -20,10 +20,11 @@ using Kv.Operator.Sites.Standbys;
 
 namespace Kv.Operator.Sites;
 
-/// <summary>Does the work of a cluster that is one of a pair of sites, in which a standby replays the log of a source
-/// cluster: it runs a standby and reports its state, notifies the source after a promotion, and seals a source against
-/// writes. This reconciler runs right after each reconcile pass of the cluster, and uses what that pass has seen.
-/// DESIGN.md explains why the two sites never accept writes at once.</summary>
+/// <summary>Does the work of a cluster that is one of a pair of sites. The source is the cluster that serves the
+/// clients. Its standby is a cluster without members at another site, which replays the source's archive so that it can
+/// be promoted to serve in the source's place. This reconciler runs a standby and reports its state, notifies the
+/// source after a promotion, and seals a source. It runs right after each reconcile pass of the cluster, and uses what
+/// that pass has seen. DESIGN.md explains why the two sites never accept writes at once.</summary>
 public sealed class SiteReconciler(
     IKubernetesClient client,
     IClusterObjects cached,
@@ -42,9 +43,8 @@ public sealed class SiteReconciler(
 
     private DateTime Now => clock.GetUtcNow().UtcDateTime;
 
-    /// <summary>Does the next piece of work for a cluster that is one of two sites: a serving cluster, or a standby
-    /// that replays that cluster's log so that it can take over. For any other cluster, this method reads only the
-    /// caches.</summary>
+    /// <summary>Does the next piece of work for a cluster that is a source or a standby. For any other cluster, this
+    /// method reads only the caches.</summary>
     /// <returns>The delay after which this method should run again; null if the cluster's next regular pass is soon
     /// enough.</returns>
     /// <exception cref="KubernetesException">The API server rejected a request; retry later.</exception>
@@ -74,17 +74,17 @@ public sealed class SiteReconciler(
         };
     }
 
-    /// <summary>Takes the next step in setting or lifting the cluster's seal, the block on all writes that lets a
-    /// standby site take over. Returns the requeue delay, which is null while the cluster hibernates.</summary>
+    /// <summary>Takes the next step in setting or lifting the cluster's seal. Returns the requeue delay, which is null
+    /// while the cluster hibernates.</summary>
     private async Task<TimeSpan?> KeepSealAsync(V1KvCluster cluster, PlanContext view, CancellationToken token)
     {
         await new SourceSealKeeper(client, calls, events).KeepAsync(cluster, view, clusters.VoterOf(cluster), token);
         return view.Observed.Record.Hibernation is null ? Soon : null;
     }
 
-    /// <summary>Runs one pass for a standby, a cluster that replays the log backup of a cluster at another site. The
-    /// pass keeps the standby's volume and pod, asks the pod for its report, moves the standby off a dead node, and
-    /// saves status.standby and the conditions Following and Promotable.</summary>
+    /// <summary>Runs one pass for a standby. The pass keeps the standby's volume and pod, asks the pod for its report,
+    /// moves the standby off a dead node, and saves status.standby and the conditions Following and Promotable.
+    /// </summary>
     /// <returns>A short requeue delay while the pod or a test of the site is starting; otherwise null.</returns>
     private async Task<TimeSpan?> StandByAsync(ClusterLayout layout, PlanContext view, CancellationToken token)
     {
@@ -124,9 +124,8 @@ public sealed class SiteReconciler(
         return isSettling ? 2 * Soon : null;
     }
 
-    /// <summary>Whether the condition Promotable has been waiting for less than a minute on a trial, which is a pod or
-    /// Job that tests the standby's site. Most trials take only a few seconds, so the caller checks again
-    /// soon.</summary>
+    /// <summary>Whether the condition Promotable has been waiting for less than a minute on a trial. Most trials take
+    /// only a few seconds, so the caller checks again soon.</summary>
     private bool HasTrialJustBegun(V1Condition promotable) =>
         promotable.Reason is PromotionSteps.MemberUntried or PromotionSteps.ArchiveUntried &&
         Now - promotable.LastTransitionTime < TimeSpan.FromMinutes(1);
@@ -150,9 +149,8 @@ public sealed class SiteReconciler(
         }
     }
 
-    /// <summary>Keeps the volume and the pod with which a standby site replays the other site's log backup. With a
-    /// volume, the method creates or replaces the pod and grows the volume if needed. Without one, it stops the pod and
-    /// creates the volume.</summary>
+    /// <summary>Keeps the volume and the pod of a standby. With a volume, the method creates or replaces the pod and
+    /// grows the volume if needed. Without one, it stops the pod and creates the volume.</summary>
     /// <returns>The standby's pod, if there is one, and any problem, such as a request that the API server
     /// refused.</returns>
     private async Task<KeptPod> KeepObjectsAsync(
@@ -193,8 +191,8 @@ public sealed class SiteReconciler(
         return data is null ? null : new ReportingStandby(pod, volume.Member, data);
     }
 
-    /// <summary>Stops the standby's pod while the standby is promoted to a serving cluster, so that the first member
-    /// can use its volume.</summary>
+    /// <summary>Stops the standby's pod while the standby is promoted, so that the first member can use its volume.
+    /// </summary>
     private async Task<TimeSpan?> YieldAsync(ClusterLayout layout, PlanContext view, CancellationToken token)
     {
         // The note precedes the stop of the standby's pod, so the promoted cluster never serves without it.
@@ -226,10 +224,9 @@ public sealed class SiteReconciler(
             await StatusWriter.SaveAsync(client, layout.Cluster, next => next.Status.Standby?.Revision = exact, token);
     }
 
-    /// <summary>Runs the Job that writes the notice "this cluster is replaced" into the archive (the log backup) of the
-    /// source cluster that this promoted standby followed, and clears status.standby when that is done. The source's
-    /// bucket may be down together with its region, so the notice is written after the promotion, and is retried until
-    /// it succeeds.</summary>
+    /// <summary>Runs the Job that writes the source notice for this promoted standby, and clears status.standby when
+    /// that is done. The source's bucket may be down together with its region, so the notice is written after the
+    /// promotion, and is retried until it succeeds.</summary>
     private async Task<TimeSpan?> NotifySourceAsync(ClusterLayout layout, PlanContext view, CancellationToken token)
     {
         await _keeper.StopAsync(layout, token);

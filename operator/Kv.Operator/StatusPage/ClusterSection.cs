@@ -171,8 +171,8 @@ internal sealed class ClusterSection(
         ? new MemberTable(Cluster).Write($"{Id}-members", $"Members of {Name}", members)
         : Markup.Empty;
 
-    /// <summary>Renders the original members of an etcd cluster that is being adopted (taken over by the operator while
-    /// it runs), or nothing if there are no such members.</summary>
+    /// <summary>Renders the original members of an etcd cluster that is being adopted, or nothing if there are no such
+    /// members.</summary>
     private Markup EtcdMembers()
     {
         if (_status.Adoption?.ForeignMembers is not { Count: > 0 } members)

@@ -15,9 +15,9 @@ using Kv.Operator.Resources.Pods;
 
 namespace Kv.Operator.Backups.Archives;
 
-/// <summary>Runs the trial restore, a Job that replays a cluster's archive (the continuous backup of its log) in
-/// scratch space, and compares the hash of the result with the cluster's. A trial's result counts only for the
-/// destination, the encryption recipients and the Secrets with which it ran.</summary>
+/// <summary>Runs the trial restore, a Job that replays a cluster's archive in scratch space, and compares the hash of
+/// the result with the cluster's. A trial's result counts only for the destination, the encryption recipients and the
+/// Secrets with which it ran.</summary>
 internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
 {
     public const string ConditionType = ConditionTypes.ArchiveVerified;
@@ -27,8 +27,7 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
 
     private readonly FolderJobs _jobs = new(client, clock);
 
-    /// <summary>Starts or follows the trial restore if one is due, and returns the condition ArchiveVerified. The trial
-    /// restore is a Job that checks the cluster's archive (the continuous backup of its log) by replaying it.</summary>
+    /// <summary>Starts or follows the trial restore if one is due, and returns the condition ArchiveVerified.</summary>
     /// <param name="status">The archive's status, which this method updates with the trial's progress and
     /// result.</param>
     /// <param name="keys">The archive's destination with its public keys, and the keys with which the trial could
@@ -77,8 +76,7 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
         return isDue && mayRun ? await RunAsync(layout, status, last, token) : new FolderStep(last.Condition);
     }
 
-    /// <summary>Starts or follows the trial restore, a Job that replays the cluster's archive (its log backup) and
-    /// compares the hash of the result with the cluster's. Once the Job has ended, its outcome is noted in
+    /// <summary>Starts or follows the trial restore. Once the Job has ended, its outcome is noted in
     /// <paramref name="status"/>.</summary>
     /// <param name="last">The result of the previous trial, which stays in force while the Job runs.</param>
     /// <returns>The condition ArchiveVerified, with the finished Job to delete or the delay before the next
@@ -88,8 +86,8 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
     {
         DateTime now = clock.GetUtcNow().UtcDateTime;
 
-        // The Job's name depends on the number of the cluster's last recovery, which has replaced the cluster's data. A
-        // trial that spans a recovery would compare two different histories, so its result must never be read.
+        // The Job's name depends on the number of the cluster's last recovery. A trial that spans a recovery would
+        // compare two different histories, so its result must never be read.
         string attempt =
             $"{status.TriedAt:s} {status.Timeline} {status.TrialSettings} {layout.Cluster.Status.LastRecovery?.Number}";
         string wait = $"--wait={120 + (2 * layout.Spec.Archive!.IntervalSeconds)}s";
@@ -120,8 +118,8 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
         return Report(layout, "True", "HashMatches", result) with { Finished = outcome.Job };
     }
 
-    /// <summary>Builds the Job of a trial restore, which checks the cluster's log backup by replaying it in scratch
-    /// space. The Job gets the private key with which to decrypt that backup.</summary>
+    /// <summary>Builds the Job of a trial restore. The Job gets the private key with which to decrypt the archive.
+    /// </summary>
     /// <param name="attempt">Text that is hashed into the Job's name, to distinguish this Job from earlier Jobs with
     /// the same settings.</param>
     /// <param name="command">The subcommand of <c>kv-node archive</c>, with its flags.</param>
@@ -143,9 +141,8 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
         return job;
     }
 
-    /// <summary>Deletes the running trial restore (the Job that checks the log backup), if the status names one. The
-    /// caller does this when the backup's settings have changed, because the Job's result would no longer
-    /// count.</summary>
+    /// <summary>Deletes the running trial restore, if the status names one. The caller does this when the archive's
+    /// settings have changed, because the Job's result would no longer count.</summary>
     private async Task CancelAsync(ClusterLayout layout, KvArchiveStatus status, CancellationToken cancellationToken)
     {
         if (status.TrialJob is not { } name)

@@ -5,8 +5,8 @@ using Kv.Operator.Clusters.Configuration.Times;
 
 namespace Kv.Operator.Backups.Archives;
 
-/// <summary>Compares the keys for which a cluster's log archive is encrypted with the recipients (public keys) in the
-/// spec, and with the private keys in the cluster's identity Secret. The comparison shows which parts of the archive a
+/// <summary>Compares the keys for which a cluster's archive is encrypted with the recipients (public keys) in the spec,
+/// and with the private keys in the cluster's identity Secret. The comparison shows which parts of the archive a
 /// restore could decrypt.</summary>
 /// <param name="Target">The archive's destination, with the recipients that the spec names now.</param>
 /// <param name="Secret">The keys in the identity Secret, from which a restore takes its private keys.</param>
@@ -19,8 +19,8 @@ internal sealed record ArchiveKeys(DestinationState Target, BackupKeys Secret)
     /// for the public keys that the spec names now.</summary>
     public bool IsMismatch => Secret.Lack(Target.Recipients);
 
-    /// <summary>Whether the log archive's newest files are still encrypted for earlier public keys, because the
-    /// archiver has not yet taken a base (a snapshot from which the log is replayed) for the present keys.</summary>
+    /// <summary>Whether the archive's newest files are still encrypted for earlier public keys, because the archiver
+    /// has not yet taken a base (a snapshot from which the log is replayed) for the present keys.</summary>
     public bool AwaitsBase(ArchiverReport? report) =>
         report?.Keys?.LastOrDefault(each => each.Timeline == report.Timeline) is { } newest &&
         !newest.Recipients.ToHashSet().SetEquals(Target.Recipients);
@@ -49,9 +49,9 @@ internal sealed record ArchiveKeys(DestinationState Target, BackupKeys Secret)
         return report;
     }
 
-    /// <summary>Lists the encryption keys that the spec no longer names but that parts of the log archive still need,
-    /// each with the time until which it is needed. Retention deletes a period of the archive once the snapshot that
-    /// begins the next period is older than spec.archive.keepFor.</summary>
+    /// <summary>Lists the encryption keys that the spec no longer names but that parts of the archive still need, each
+    /// with the time until which it is needed. Retention deletes a period of the archive once the snapshot that begins
+    /// the next period is older than spec.archive.keepFor.</summary>
     /// <returns>Null if the archive needs no earlier key.</returns>
     public KvOldKeyStatus[]? FindOld(IReadOnlyList<KeyPeriod> periods, ArchiveSpec spec) => Secret.FindOld(
         periods.Index(),

@@ -15,8 +15,8 @@ namespace Kv.Operator.Backups.Archives;
 
 /// <summary>Runs a cluster's archiver, the pod that continuously copies the cluster's log into a backup called the
 /// archive. It also runs the trial restores that check the archive, and reports the range of time to which the cluster
-/// can be restored. This reconciler never deletes anything in the archive, not even when the archive is turned
-/// off.</summary>
+/// can be restored. An archive consists of timelines, each of which is an unbroken run of the log. This reconciler
+/// never deletes anything in the archive, not even when the archive is turned off.</summary>
 /// <remarks>The archiver has no access to the Kubernetes API, so the operator polls its /status. The restorable range
 /// in that <see cref="ArchiverReport"/> is stored in status.archive, and stays there while the archiver does not
 /// answer. A short restart of the archiver therefore raises no alert: the condition ArchiveReady turns false only once
@@ -69,10 +69,9 @@ public sealed class ArchiveReconciler(
         return await ReconcileAsync(layout.Namespace, layout.Name, cancellationToken);
     }
 
-    /// <summary>Runs a full pass over a cluster's archive, the continuous backup of its log. The pass creates, replaces
-    /// or stops the archiver (the pod that writes the archive), asks it for its report, and saves the restorable range
-    /// in the cluster's status. A healthy archiver is remembered, so that later polls need not read from the API
-    /// server.</summary>
+    /// <summary>Runs a full pass over a cluster's archive. The pass creates, replaces or stops the archiver, asks it
+    /// for its report, and saves the restorable range in the cluster's status. A healthy archiver is remembered, so
+    /// that later polls need not read from the API server.</summary>
     /// <returns>The requeue delay; null for no requeue.</returns>
     /// <exception cref="KubernetesException">The API server rejected a request; retry later.</exception>
     public async Task<TimeSpan?> ReconcileAsync(string @namespace, string name, CancellationToken cancellationToken)
@@ -108,8 +107,8 @@ public sealed class ArchiveReconciler(
             string.IsNullOrEmpty(address) ? null : await archivers.AskAsync(address, cancellationToken);
         await _pods.RetirePredecessorAsync(kept, report, cancellationToken);
 
-        // The predecessor is the archiver with earlier settings, which runs until the new one has written. If the new
-        // one reports a problem before its first write, the handover is stuck.
+        // The predecessor runs until the new archiver has written. If the new one reports a problem before its first
+        // write, the handover is stuck.
         bool isHandingOver = kept is { Predecessor: not null, Problem: null };
         if (isHandingOver && report is { Problem: { } cause, HasWritten: not true })
             kept = kept with { Problem = Assessment.Problem(Reasons.Behind, $"The archiver reports: {cause}.") };
@@ -138,9 +137,8 @@ public sealed class ArchiveReconciler(
         await SaveAsync(layout.Cluster, status: null, [], cancellationToken);
     }
 
-    /// <summary>Whether a poll may reuse the address and the encryption keys of the archiver (the pod that backs up the
-    /// cluster's log), which the last full pass has read from the API server. If the result is false, a full pass must
-    /// read them again.</summary>
+    /// <summary>Whether a poll may reuse the address and the encryption keys of the archiver, which the last full pass
+    /// has read from the API server. If the result is false, a full pass must read them again.</summary>
     private bool IsStillValid(WorkingArchiver known, ClusterLayout layout)
     {
         V1KvCluster cluster = layout.Cluster;
@@ -159,9 +157,8 @@ public sealed class ArchiveReconciler(
         return ArchiverPod.Build(layout).GetAnnotation(Names.TemplateHash) == known.Template;
     }
 
-    /// <summary>Writes the report of the archiver (the pod that continuously backs up the cluster's log) into the
-    /// cluster's status. Also starts or follows the trial restore, a Job that checks that backup by replaying
-    /// it.</summary>
+    /// <summary>Writes the report of the archiver into the cluster's status. Also starts or follows the trial restore.
+    /// </summary>
     /// <param name="kept">The archiver's pods: the current one, and its predecessor with earlier settings.</param>
     /// <param name="report">The current archiver's report; null if it has not answered.</param>
     /// <returns>The requeue delay.</returns>
@@ -210,8 +207,8 @@ public sealed class ArchiveReconciler(
         return trial.Recheck < pause ? trial.Recheck : pause;
     }
 
-    /// <summary>Returns how long to wait before polling the archiver (the pod that backs up the cluster's log) again.
-    /// The delay is short while an archiver starts, or takes over from an archiver with earlier settings.</summary>
+    /// <summary>Returns how long to wait before polling the archiver again. The delay is short while an archiver
+    /// starts, or takes over from an archiver with earlier settings.</summary>
     private TimeSpan PollDelayOf(ClusterLayout layout, KeptPod kept, Assessment assessment)
     {
         bool isHandingOver = kept is { Current: not null, Predecessor: not null, Problem: null };
@@ -235,9 +232,8 @@ public sealed class ArchiveReconciler(
         return isSameArchive ? await archivers.AskAsync(earlier.Status.PodIP, token) : null;
     }
 
-    /// <summary>Returns a copy of the stored status.archive, which describes the backup of the cluster's log, adjusted
-    /// to the present settings. If the destination has changed, the copy drops the facts about the earlier
-    /// destination.</summary>
+    /// <summary>Returns a copy of the stored status.archive, adjusted to the present settings. If the destination has
+    /// changed, the copy drops the facts about the earlier destination.</summary>
     /// <param name="report">The report of the pod that writes the backup; null if that pod has not answered.</param>
     private static KvArchiveStatus CopyStoredStatus(V1KvCluster cluster, ArchiverReport? report, ArchiveKeys keys)
     {
@@ -267,7 +263,7 @@ public sealed class ArchiveReconciler(
         return status;
     }
 
-    /// <summary>Refines the condition ArchiveReady for a log archive that is up to date. The result also says if no
+    /// <summary>Refines the condition ArchiveReady for an archive that is up to date. The result also says if no
     /// archiver has reported with the present settings, if a restore would lack the private key, or if retention cannot
     /// delete old files.</summary>
     /// <param name="message">The condition's message so far.</param>
@@ -292,9 +288,9 @@ public sealed class ArchiveReconciler(
             : Assessment.True(RetentionStall.Reason, $"{stall.Describe()} {message}");
     }
 
-    /// <summary>Copies the range of time to which the cluster can be restored from the report of the archiver (the pod
-    /// that backs up its log) into the status, and returns that status. The ranges of earlier timelines (unbroken runs
-    /// of the log) are copied too. Without a reported range, the status stays as it is.</summary>
+    /// <summary>Copies the range of time to which the cluster can be restored from the report of the archiver into the
+    /// status, and returns that status. The ranges of earlier timelines are copied too. Without a reported range, the
+    /// status stays as it is.</summary>
     private KvArchiveStatus ApplyReportedRange(KvArchiveStatus status, ArchiverReport? report)
     {
         if (report is not { Until: { } until })
@@ -341,10 +337,8 @@ public sealed class ArchiveReconciler(
 
     private static DateTime? Ceiling(DateTime? time) => time is { } known ? Floor(known).AddSeconds(1) : null;
 
-    /// <summary>Records in the status whether the archiver (the pod that backs up the cluster's log) has found a source
-    /// notice. That is the file with which a standby cluster at another site says that it has taken over from this
-    /// cluster. A report without a cluster ID counts too, because an archiver looks for the notice even before a member
-    /// has answered it.</summary>
+    /// <summary>Records in the status whether the archiver has found a source notice. A report without a cluster ID
+    /// counts too, because an archiver looks for the notice even before a member has answered it.</summary>
     private void RecordSourceNotice(V1KvCluster cluster, KvArchiveStatus status, ArchiverReport? report)
     {
         // A mark can appear while no archiver runs, so a cluster that wakes must look again.
@@ -474,13 +468,13 @@ public sealed class ArchiveReconciler(
         return hasMoved && restorableAge + UsualReportInterval < DurationText.Parse(keepFor);
     }
 
-    /// <summary>Returns the earliest time to which the cluster can be restored from its log archive. A range that is
-    /// empty or shorter than a second has no start in the status, so its end is used.</summary>
+    /// <summary>Returns the earliest time to which the cluster can be restored from its archive. A range that is empty
+    /// or shorter than a second has no start in the status, so its end is used.</summary>
     private static DateTime? BeginningOf(KvArchiveStatus status) => status.From ?? status.Until;
 
     /// <summary>Saves status.archive together with the conditions ArchiveReady and ArchiveVerified, and leaves the
     /// other conditions in place.</summary>
-    /// <param name="status">The state of the cluster's log backup; null to remove status.archive.</param>
+    /// <param name="status">The state of the cluster's archive; null to remove status.archive.</param>
     private Task SaveAsync(
         V1KvCluster cluster, KvArchiveStatus? status, V1Condition?[] conditions, CancellationToken cancellationToken) =>
         StatusWriter.SaveAsync(

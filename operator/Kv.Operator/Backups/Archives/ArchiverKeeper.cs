@@ -10,8 +10,8 @@ using Kv.Operator.Resources.ToolPods;
 
 namespace Kv.Operator.Backups.Archives;
 
-/// <summary>Decides which archiver (the pod that continuously backs up a cluster's log) a cluster needs, if any, and
-/// when an archiver with earlier settings may stop.</summary>
+/// <summary>Decides which archiver a cluster needs, if any, and when an archiver with earlier settings may stop.
+/// </summary>
 internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider clock)
 {
     /// <summary>Pod annotation with a short hash of the bucket's credentials. The archiver reads them only at startup,
@@ -22,9 +22,8 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
 
     private readonly ToolPodKeeper _pods = new(client, clock);
 
-    /// <summary>Creates or replaces the archiver, the pod that continuously backs up a cluster's log, so that it has
-    /// the present settings. The archiver is stopped instead if the spec configures no such backup, or if the cluster
-    /// has been hibernated for some time.</summary>
+    /// <summary>Creates or replaces the archiver, so that it has the present settings. The archiver is stopped instead
+    /// if the spec configures no archive, or if the cluster has been hibernated for some time.</summary>
     /// <returns>The present archiver, any archiver with earlier settings that still runs, and any problem.</returns>
     public async Task<KeptPod> KeepAsync(ClusterLayout layout, CancellationToken token)
     {
@@ -46,9 +45,9 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
     public Task StopAsync(ClusterLayout layout, CancellationToken token) =>
         _pods.StopAsync(layout, ArchiverPod.LabelOf(layout), token);
 
-    /// <summary>Deletes the archiver (the pod that backs up the cluster's log) with earlier settings as soon as the
-    /// current archiver has written to the backup. If the current archiver's image is too old to report writes, it is
-    /// enough that it has opened the backup.</summary>
+    /// <summary>Deletes the archiver with earlier settings as soon as the current archiver has written to the archive.
+    /// If the current archiver's image is too old to report writes, it is enough that it has opened the archive.
+    /// </summary>
     public async Task RetirePredecessorAsync(KeptPod kept, ArchiverReport? report, CancellationToken token)
     {
         if (kept is not { Current: { } current, Predecessor: { } predecessor })
@@ -62,9 +61,9 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
             await client.DeleteAsync(predecessor, token);
     }
 
-    /// <summary>Describes the archiver (the pod that backs up the cluster's log) that should run, for the code that
-    /// creates and replaces such pods. The description has the pod, the check of its prerequisites, and the tests for
-    /// whether an existing pod must be replaced and whether it may run beside the new one.</summary>
+    /// <summary>Describes the archiver that should run, for the code that creates and replaces such pods. The
+    /// description has the pod, the check of its prerequisites, and the tests for whether an existing pod must be
+    /// replaced and whether it may run beside the new one.</summary>
     /// <param name="pods">The cluster's existing archiver pods.</param>
     private async Task<WantedPod> DescribeAsync(ClusterLayout layout, V1Pod[] pods, CancellationToken token)
     {
@@ -120,8 +119,8 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
     /// database's size limit and not its present size, because the database can grow while the pod runs.</summary>
     private static long ScratchOf(ClusterLayout layout) => JobResources.ScratchForHash(layout.Working.QuotaBytes);
 
-    /// <summary>Reads the Secret with the credentials of the bucket to which the archiver pod continuously backs up the
-    /// cluster's log. The caller replaces an archiver that was started with other credentials.</summary>
+    /// <summary>Reads the Secret with the credentials of the bucket to which the archiver writes. The caller replaces
+    /// an archiver that was started with other credentials.</summary>
     /// <returns>Null if the bucket's settings name no Secret, or if the Secret is missing or incomplete. With null, the
     /// caller does not compare credentials, so deleting the Secret does not stop a working archiver.</returns>
     private async Task<V1Secret?> FindCredentialsAsync(ClusterLayout layout, CancellationToken cancellationToken)

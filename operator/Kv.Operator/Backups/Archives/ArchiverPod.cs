@@ -28,8 +28,7 @@ public static class ArchiverPod
     /// writes.</summary>
     private static readonly string[] PaceFlags = ["--interval", "--keep-for", "--base-interval", "--held-log-bytes"];
 
-    /// <summary>Builds the archiver, the pod that continuously backs up a cluster's log. The cluster must have a
-    /// cluster ID, and its spec must have spec.archive.</summary>
+    /// <summary>Builds the archiver. The cluster must have a cluster ID, and its spec must have spec.archive.</summary>
     public static V1Pod Build(ClusterLayout layout)
     {
         layout = layout.Working;
@@ -50,8 +49,8 @@ public static class ArchiverPod
     internal static string? RecipientsOf(V1Pod pod) =>
         FlagsOf(pod).FirstOrDefault(flag => flag.StartsWith("--recipient=", StringComparison.Ordinal));
 
-    /// <summary>Whether an archiver pod is known to write to the log archive that the spec names now. That is the case
-    /// if its flags differ from the desired flags at most in timing and limits.</summary>
+    /// <summary>Whether an archiver pod is known to write to the archive that the spec names now. That is the case if
+    /// its flags differ from the desired flags at most in timing and limits.</summary>
     internal static bool HasDestinationOf(V1Pod pod, ClusterLayout layout)
     {
         static bool Matters(string flag) => !PaceFlags.Contains(flag.Split('=')[0]);
@@ -72,8 +71,8 @@ public static class ArchiverPod
 
     private static IList<string> FlagsOf(V1Pod pod) => pod.Spec.Containers.First(each => each.Name == Container).Args;
 
-    /// <summary>Returns the command line of the archiver, the pod that continuously backs up the cluster's log. While
-    /// the cluster is paused, the retention period is so long that the archiver deletes nothing.</summary>
+    /// <summary>Returns the command line of the archiver. While the cluster is paused, the retention period is so long
+    /// that the archiver deletes nothing.</summary>
     private static string[] Arguments(ClusterLayout layout)
     {
         ArchiveSpec spec = layout.Spec.Archive!;

@@ -2,8 +2,8 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Backups.Archives;
 
-/// <summary>Fetches the status of an archiver, the pod that continuously backs up a cluster's log.
-/// <see cref="ArchiveReconciler"/> describes how the status is polled and used.</summary>
+/// <summary>Fetches the status of an archiver. <see cref="ArchiveReconciler"/> describes how the status is polled and
+/// used.</summary>
 public interface IArchiverClient
 {
     /// <summary>Asks the archiver pod at this IP address for its status.</summary>
@@ -13,14 +13,13 @@ public interface IArchiverClient
 
 public interface IStandbyClient
 {
-    /// <summary>Asks the pod at this IP address for its status. The pod belongs to a standby, and replays the archived
-    /// log of a cluster at another site.</summary>
+    /// <summary>Asks the standby's pod at this IP address for its status.</summary>
     /// <returns>Null if the standby's pod does not respond with a valid report.</returns>
     Task<StandbyStatus?> AskStandbyAsync(string address, CancellationToken cancellationToken);
 }
 
-/// <summary>The status that an archiver (<c>kv-node archive run</c>, which continuously backs up a cluster's log)
-/// serves at /status. Until the archiver has read the existing archive, only the problem fields are set.</summary>
+/// <summary>The status that an archiver (<c>kv-node archive run</c>) serves at /status. Until the archiver has read the
+/// existing archive, only the problem fields are set.</summary>
 public sealed record ArchiverReport
 {
     public int? Timeline { get; init; }
@@ -35,8 +34,7 @@ public sealed record ArchiverReport
 
     public long? UntilRevision { get; init; }
 
-    /// <summary>All timelines (unbroken runs of the log) that can be restored; null if the archiver's image is too old
-    /// to report them.</summary>
+    /// <summary>All timelines that can be restored; null if the archiver's image is too old to report them.</summary>
     public IReadOnlyList<KvTimelineStatus>? Timelines { get; init; }
 
     /// <summary>The periods of the archive with the keys for which each is encrypted, oldest first; null if the
@@ -59,8 +57,8 @@ public sealed record ArchiverReport
 
     public string? ClockProblem { get; init; }
 
-    /// <summary>Whether the archive holds a source notice, the file with which a promoted standby says that it has
-    /// replaced this cluster. The value is null until the archiver has looked for that file.</summary>
+    /// <summary>Whether the archive holds a source notice. The value is null until the archiver has looked for that
+    /// file.</summary>
     public bool? Replaced { get; init; }
 
     /// <summary>The ID of the promoted standby that has replaced this cluster, from the notice that the standby wrote

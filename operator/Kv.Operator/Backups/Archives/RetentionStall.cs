@@ -12,8 +12,8 @@ public sealed record RetentionStall(string? Cause, string? File, DateTime? Locke
     /// <summary>The reason of the ArchiveReady condition and of the warning event while retention is stalled.</summary>
     public const string Reason = Api.Reasons.RetentionStalled;
 
-    /// <summary>Returns the message that tells the user why old files of the log backup are not being deleted, and what
-    /// to do about it.</summary>
+    /// <summary>Returns the message that tells the user why old files of the archive are not being deleted, and what to
+    /// do about it.</summary>
     public string Describe() => "Retention makes no progress, so the archive grows. " + (Cause, LockedUntil) switch
     {
         ("Hold", _) => $"The bucket has a hold on {File}. Lift the hold once it is no longer needed.",

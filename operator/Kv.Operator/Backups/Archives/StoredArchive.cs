@@ -5,8 +5,7 @@ using Kv.Operator.Clusters.Status;
 
 namespace Kv.Operator.Backups.Archives;
 
-/// <summary>The state of a cluster's archive (the continuous backup of its log), as the condition ArchiveReady last
-/// reported it.</summary>
+/// <summary>The state of a cluster's archive, as the condition ArchiveReady last reported it.</summary>
 internal enum ArchiveHealth
 {
     /// <summary>The cluster has no archive, is hibernated, or has not been reported on yet.</summary>
@@ -18,26 +17,26 @@ internal enum ArchiveHealth
     /// cluster.</summary>
     NotAdvancing,
 
-    /// <summary>The log archive is not ready, for a reason other than a stopped pod or a backlog. For example, the pod
-    /// that writes the archive is still starting.</summary>
+    /// <summary>The archive is not ready, for a reason other than a stopped pod or a backlog. For example, the archiver
+    /// is still starting.</summary>
     NotReady,
 }
 
-/// <summary>The last reported state of a cluster's archive, the continuous backup of its log. The status stores that
-/// state only in the condition ArchiveReady, and this type turns the condition into typed values.</summary>
+/// <summary>The last reported state of a cluster's archive. The status stores that state only in the condition
+/// ArchiveReady, and this type turns the condition into typed values.</summary>
 /// <param name="Message">The sentence that describes the archive's state to the user; empty if there is none.</param>
 /// <param name="Problem">The problem that was last reported; null if the archive is ready, or if its state is not
 /// known.</param>
 internal sealed record StoredArchive(ArchiveHealth Health, string Message, Assessment? Problem)
 {
-    /// <summary>Whether the log archive was last reported as ready, but keeps growing because its expired files cannot
-    /// be deleted.</summary>
+    /// <summary>Whether the archive was last reported as ready, but keeps growing because its expired files cannot be
+    /// deleted.</summary>
     public bool IsRetentionStalled { get; private init; }
     /// <summary>Whether the archiver runs and keeps up with the cluster, or is about to, so that it is worth waiting
     /// until the archive has a certain revision.</summary>
     public bool IsAdvancing => Health is not (ArchiveHealth.Unreported or ArchiveHealth.NotAdvancing);
 
-    /// <summary>Reads the last reported health of the cluster's log backup from the condition ArchiveReady.</summary>
+    /// <summary>Reads the last reported health of the cluster's archive from the condition ArchiveReady.</summary>
     public static StoredArchive Read(V1KvCluster cluster)
     {
         V1Condition? condition = StoredConditions.Find(cluster.Status, ArchiveReconciler.ConditionType);

@@ -115,7 +115,7 @@ internal sealed record FolderOutcome
     public TimeSpan Age { get; init; }
 
     /// <summary>How long to wait before looking at the Job again. While the Job runs, the delay grows with the Job's
-    /// age, because a Job that checks the log archive by restoring it can run for hours.</summary>
+    /// age, because a Job that checks the archive by restoring it can run for hours.</summary>
     public TimeSpan Recheck
     {
         get

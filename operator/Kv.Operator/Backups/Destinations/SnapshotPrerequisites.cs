@@ -52,8 +52,8 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
         if (!hasFormed)
             return Assessment.Problem("ClusterNotReady", $"{subject} has no ready member yet.");
 
-        // A standby that is being promoted to a serving cluster gets no snapshot. The Job's login is set only once that
-        // cluster accepts writes, and the Job's reads would slow down the member that clients are waiting for.
+        // A standby that is being promoted gets no snapshot. The Job's login is set only once the promoted cluster
+        // accepts writes, and the Job's reads would slow down the member that clients are waiting for.
         if (layout.AwaitsSecondMember)
             return Assessment.Problem("ClusterNotReady", $"{subject} is being promoted.");
 

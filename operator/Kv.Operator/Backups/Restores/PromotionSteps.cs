@@ -7,10 +7,9 @@ using Kv.Operator.Sites.Sealing;
 
 namespace Kv.Operator.Backups.Restores;
 
-/// <summary>Decides the steps of a KvRestore that promotes a standby, so that it serves in place of its source, the
-/// cluster at another site whose archived log it has replayed. The standby already has its data, so nothing is
-/// prepared. Only a switchover (a promotion that first seals the source against writes, and so loses none) waits for
-/// trials, which check that the standby's site can run the members and archive their log.
+/// <summary>Decides the steps of a KvRestore that promotes a standby, so that it serves in place of its source. The
+/// standby already has its data, so nothing is prepared. Only a switchover (a promotion that first seals the source
+/// against writes, and so loses none) waits for trials of the standby's site.
 /// <para>The KvRestore leaves AwaitingConfirmation in a single write of its status. That write either commits the
 /// promotion (phase Switching), or ends it and shows the key that lifts the source's seal. The planner begins only a
 /// committed promotion.</para></summary>
@@ -28,14 +27,12 @@ internal static class PromotionSteps
 
     private const string NotReady = "The standby is not ready for a switchover.";
 
-    /// <summary>How long a switchover (the planned promotion of a standby site) waits for the trials of that site, such
-    /// as scheduling a pod for each member. The time allows for an autoscaler to add a node.</summary>
+    /// <summary>How long a switchover waits for the trials of the standby's site, such as scheduling a pod for each
+    /// member. The time allows for an autoscaler to add a node.</summary>
     private static readonly TimeSpan TrialsMax = TimeSpan.FromMinutes(5);
 
-    /// <summary>Returns the message that says why a KvRestore cannot promote the standby (a cluster that replays the
-    /// log backup of a source cluster at another site) to a serving cluster, or null if it can. A switchover, which
-    /// first seals the source against writes so that none is lost, has more requirements than a forced promotion or a
-    /// drill.</summary>
+    /// <summary>Returns the message that says why a KvRestore cannot promote the standby, or null if it can. A
+    /// switchover has more requirements than a forced promotion or a drill.</summary>
     public static string? WhyRefused(RestoreContext context)
     {
         V1KvCluster cluster = context.Layout.Cluster;
@@ -67,10 +64,9 @@ internal static class PromotionSteps
             : "A switchover keeps the revision. Remove spec.newRevision.";
     }
 
-    /// <summary>Makes a switchover (the planned promotion of a standby site) wait until that site has again passed its
-    /// trials, which check that it can run the members and archive their log. Nodes and buckets change, so a switchover
-    /// relies only on trials that were run for it. The trials start again once the cluster's status names the
-    /// switchover's KvRestore.</summary>
+    /// <summary>Makes a switchover wait until the standby's site has again passed its trials. Nodes and buckets change,
+    /// so a switchover relies only on trials that were run for it. The trials start again once the cluster's status
+    /// names the switchover's KvRestore.</summary>
     /// <returns>The step that reports the wait; null if the trials have passed, or if the promotion is not a
     /// switchover.</returns>
     public static RestoreStep? AwaitTrials(RestoreContext context)
@@ -85,16 +81,14 @@ internal static class PromotionSteps
             : new RestoreStep(RestorePhase.Preparing, state.PromotabilityMessage);
     }
 
-    /// <summary>Builds the plan that a person must confirm before a standby (a cluster that replays the log backup of a
-    /// source cluster at another site) is promoted to a serving cluster. The plan of a switchover includes the request
-    /// that the source seals itself, which means that it refuses all writes. The plan of a forced promotion or a drill
-    /// warns of the risks instead.</summary>
+    /// <summary>Builds the plan that a person must confirm before a standby is promoted. The plan of a switchover
+    /// includes the request that the source seals itself. The plan of a forced promotion or a drill warns of the risks
+    /// instead.</summary>
     /// <param name="member">The name of the member that will start on the standby's volume.</param>
     public static RestoreStep Plan(RestoreContext context, string member)
     {
         KvStandbyStatus standby = context.Layout.Cluster.Status.Standby!;
 
-        // The basis is the state of the cluster for which the plan is valid.
         KvRestoreBasis basis = RestoreAdmission.BasisOf(context, member, standby.Revision, standby.AsOf);
         if (SealRequest.IdOf(context.Restore) is { } seal)
         {
@@ -148,9 +142,8 @@ internal static class PromotionSteps
         return state.Promotability == Promotability.Ready ? null : $"{NotReady} {state.PromotabilityMessage}";
     }
 
-    /// <summary>Whether a switchover (the planned promotion of a standby site) should keep waiting instead of being
-    /// refused. It waits for a limited time if only the trials are unfinished, which are the pods and Jobs that test
-    /// the standby's site.</summary>
+    /// <summary>Whether a switchover should keep waiting instead of being refused. It waits for a limited time if only
+    /// the trials are unfinished.</summary>
     private static bool MayAwaitTrials(RestoreContext context)
     {
         TimeSpan? age = context.View.Now.UtcDateTime - context.Restore.Status.StartedAt;
@@ -158,8 +151,7 @@ internal static class PromotionSteps
         return areTrialsPending && (age is null || age < TrialsMax);
     }
 
-    /// <summary>Summarizes a switchover, in which the source cluster stops its writes before the standby takes over.
-    /// </summary>
+    /// <summary>Summarizes a switchover.</summary>
     private static PlanSummary OfSwitchover(RestoreContext context, KvStandbyStatus standby)
     {
         ClusterLayout layout = context.Layout;

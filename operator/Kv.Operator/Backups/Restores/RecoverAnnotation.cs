@@ -27,9 +27,8 @@ internal sealed class RecoverAnnotation(IKubernetesClient client, ISnapshotEvent
     /// of.</summary>
     private static readonly TimeSpan ConsentMax = TimeSpan.FromHours(1);
 
-    /// <summary>Takes the next step for the cluster's recover annotation, with which a person asks for a restore
-    /// without creating a KvRestore. The step deletes an obsolete dry run, creates the KvRestore, records the request
-    /// in the cluster's status, or confirms the KvRestore's plan.</summary>
+    /// <summary>Takes the next step for the cluster's recover annotation. The step deletes an obsolete dry run, creates
+    /// the KvRestore, records the request in the cluster's status, or confirms the KvRestore's plan.</summary>
     /// <param name="view">The cluster as its latest reconcile pass has seen it.</param>
     /// <param name="restores">The cluster's KvRestores.</param>
     /// <returns>True if anything was written, so that the caller must read the objects again.</returns>
@@ -80,9 +79,9 @@ internal sealed class RecoverAnnotation(IKubernetesClient client, ISnapshotEvent
 
     private static string NameOf(ClusterLayout layout, RecoveryRequest request) => $"{layout.Name}-{request.Hash}";
 
-    /// <summary>Records in the status that a confirmed value of the recover annotation (a request to restore the
-    /// cluster) has been handled, and any problem that it had. A refused value counts as handled too, because it would
-    /// otherwise start a restore unexpectedly once the cause of the refusal is gone.</summary>
+    /// <summary>Records in the status that a confirmed value of the recover annotation has been handled, and any
+    /// problem that it had. A refused value counts as handled too, because it would otherwise start a restore
+    /// unexpectedly once the cause of the refusal is gone.</summary>
     /// <param name="restore">The KvRestore that was created for this value; null if there is none.</param>
     private static void RecordHandled(
         ClusterLayout layout, RecoveryRequest request, V1KvRestore? restore, KvRecoverRequestStatus status)
@@ -114,9 +113,9 @@ internal sealed class RecoverAnnotation(IKubernetesClient client, ISnapshotEvent
     }
 
     /// <summary>Builds status.archive.dryRun, which reports the dry run of a recover annotation that restores from the
-    /// cluster's log archive. Without such an annotation and its KvRestore the result is null, except that the stored
-    /// value is kept during a recovery. A recovery that an earlier release of the operator began reads from that value
-    /// which timeline (unbroken run of the log) to restore.</summary>
+    /// cluster's archive. Without such an annotation and its KvRestore the result is null, except that the stored value
+    /// is kept during a recovery. A recovery that an earlier release of the operator began reads from that value which
+    /// timeline to restore.</summary>
     private static KvDryRunStatus? DryRunOf(ClusterLayout layout, RecoveryRequest? request, V1KvRestore? restore)
     {
         KvClusterStatus cluster = layout.Cluster.Status;
@@ -186,7 +185,6 @@ internal sealed class RecoverAnnotation(IKubernetesClient client, ISnapshotEvent
         if (RestoreReader.RequestOf(restore) is not { IsDryRun: false } request)
             return false;
 
-        // The basis is the state of the cluster for which the plan was made.
         KvRestoreBasis basis = status.Basis!;
         if (request.ProblemFor(layout.Uid, basis.ClusterId) is not null)
             return false;

@@ -64,8 +64,8 @@ internal static class RestoreAdmission
     }
 
     /// <summary>Returns the message that says why a new KvRestore must never run, or null if there is no such reason.
-    /// For example, the KvRestore may only be a copy that a backup tool has restored, or the cluster may be sealed
-    /// (refuse all writes so that a standby site can take over).</summary>
+    /// For example, the KvRestore may only be a copy that a backup tool has restored, or the cluster may be sealed for
+    /// a switchover.</summary>
     private static string? WhyRefused(RestoreContext context)
     {
         (V1KvRestore restore, PlanContext view) = (context.Restore, context.View);

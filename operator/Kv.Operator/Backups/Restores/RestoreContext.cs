@@ -18,9 +18,9 @@ internal sealed record RestoreContext(V1KvRestore Restore, ClusterLayout Layout,
     /// <summary>The highest revision that any member reports now; null if no member answers.</summary>
     public long? ClusterRevision => View.Observed.Answers.Max(answer => (long?)answer.Revision);
 
-    /// <summary>The highest revision that the cluster is known to have reached, according to its members, its log
-    /// archive, and the revision at which its present or last recovery begins; 0 if none is known. A restored cluster
-    /// should begin above it, so that clients never see the revision go back.</summary>
+    /// <summary>The highest revision that the cluster is known to have reached, according to its members, its archive,
+    /// and the revision at which its present or last recovery begins; 0 if none is known. A restored cluster should
+    /// begin above it, so that clients never see the revision go back.</summary>
     public long KnownRevision =>
         new[]
         {

@@ -30,7 +30,7 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
 
     private readonly JobRunner _runner = new(client, clock);
 
-    /// <summary>Builds the Job that restores a snapshot, or a moment of the cluster's log backup, onto the volume of a
+    /// <summary>Builds the Job that restores a snapshot, or a moment of the cluster's archive, onto the volume of a
     /// future member.</summary>
     /// <param name="source">The backup to restore, and how to reach it.</param>
     /// <param name="serviceAccount">The service account that may read the backup; null for the default.</param>

@@ -47,8 +47,7 @@ internal static class RestorePlans
         return Offer(context, summary, status?.Revision);
     }
 
-    /// <summary>Builds the plan, for a person to confirm, that restores the cluster from its archive (the continuous
-    /// backup of its log).</summary>
+    /// <summary>Builds the plan, for a person to confirm, that restores the cluster from its archive.</summary>
     /// <param name="point">The point in the archive that the restore's Job has reached.</param>
     /// <param name="users">The cluster's KvUsers.</param>
     /// <param name="earlierUrl">The archive of the cluster that this one replaced when it was promoted, if the moment
@@ -63,9 +62,8 @@ internal static class RestorePlans
         return Offer(context, OfBackup(context, result, point.Revision, point.ClusterId, point.Warning, shared), point);
     }
 
-    /// <summary>Builds the plan, for a person to confirm, that undoes an earlier recovery (a restore that replaced the
-    /// cluster's data) by returning to the volumes which that recovery took out of use. The plan uses the volume with
-    /// the most recent log.</summary>
+    /// <summary>Builds the plan, for a person to confirm, that undoes an earlier recovery by returning to the volumes
+    /// which that recovery fenced. The plan uses the volume with the most recent log.</summary>
     /// <param name="recovery">The number of that earlier recovery.</param>
     /// <param name="usable">The old volumes that could be read, each with the name of its member.</param>
     public static RestoreStep OfOldVolumes(

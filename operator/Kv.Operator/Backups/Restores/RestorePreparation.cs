@@ -19,10 +19,10 @@ using Kv.Operator.Resources.ToolPods;
 namespace Kv.Operator.Backups.Restores;
 
 /// <summary>Prepares the data of a restore while the cluster keeps running. A Job restores a snapshot or a moment of
-/// the archive onto the volume of a future member. That volume is fenced (annotated as out of use) from the start, so
-/// that no planner rule treats it as a member's volume. For a restore from old volumes, Jobs only read those volumes,
-/// to find the one with the most recent log. A recovery of a lost quorum prepares the archive's latest moment, and uses
-/// it only if no surviving member has as much.</summary>
+/// the archive onto the volume of a future member. That volume is fenced from the start, so that no planner rule treats
+/// it as a member's volume. For a restore from old volumes, Jobs only read those volumes, to find the one with the most
+/// recent log. A recovery of a lost quorum prepares the archive's latest moment, and uses it only if no surviving
+/// member has as much.</summary>
 internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider clock)
 {
     private readonly RestoreJobs _jobs = new(client, clock);
@@ -269,10 +269,10 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
     private static RestoreStep Filling(string member, string suffix) =>
         new(RestorePhase.Preparing, $"A Job restores the data onto the volume of {member}{suffix}.");
 
-    /// <summary>Finds the backup that a KvRestore names, which is a snapshot or a moment of the cluster's log backup,
-    /// and returns what the restore's Job needs to read it.</summary>
-    /// <param name="snapshot">The KvSnapshot to restore; null if it does not exist, or if the log backup is
-    /// restored.</param>
+    /// <summary>Finds the backup that a KvRestore names, which is a snapshot or a moment of the cluster's archive, and
+    /// returns what the restore's Job needs to read it.</summary>
+    /// <param name="snapshot">The KvSnapshot to restore; null if it does not exist, or if the archive is restored.
+    /// </param>
     /// <returns>Either the backup, or the message that says why it cannot be used.</returns>
     private async Task<(RestoreSource? Source, string? Problem)> FindSourceAsync(
         RestoreContext context, V1KvSnapshot? snapshot, CancellationToken token)
@@ -323,9 +323,9 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         await _logs.CreateAsync(context.Layout, member, token);
     }
 
-    /// <summary>Runs a Job on each volume that an earlier recovery (a restore that replaced the cluster's data) took
-    /// out of use, to learn which of them has the most recent log. Once all Jobs have ended, the returned step has the
-    /// plan for returning to that volume's data, or says why there is no such plan.</summary>
+    /// <summary>Runs a Job on each volume that an earlier recovery fenced, to learn which of them has the most recent
+    /// log. Once all Jobs have ended, the returned step has the plan for returning to that volume's data, or says why
+    /// there is no such plan.</summary>
     private async Task<RestoreStep> InspectAsync(RestoreContext context, CancellationToken token)
     {
         // FencedBy is the number of the recovery that took the volume out of use.

@@ -52,8 +52,8 @@ public sealed class RestoreReconciler(
     private readonly RestoreJobs _jobs = new(client, clock);
 
     /// <summary>Advances all KvRestores of a cluster by one step. Before that, it turns the cluster's recover
-    /// annotation (a request for a restore) into a KvRestore, and deletes the volumes that were prepared for restores
-    /// which have ended. If the caches show no such work, it makes no request to the API server.</summary>
+    /// annotation into a KvRestore, and deletes the volumes that were prepared for restores which have ended. If the
+    /// caches show no such work, it makes no request to the API server.</summary>
     /// <returns>The requeue delay; null for no requeue.</returns>
     /// <exception cref="KubernetesException">The API server rejected a request; retry later.</exception>
     public async Task<TimeSpan?> ReconcileAsync(string @namespace, string name, CancellationToken cancellationToken)
@@ -151,9 +151,8 @@ public sealed class RestoreReconciler(
             if (step.Phase == RestorePhase.AwaitingConfirmation && !RestoreReader.IsConfirmed(restore))
                 continue;
 
-            // A KvRestore that promotes a standby site is polled twice as often, to shorten the outage. The cluster at
-            // the other site may already be sealed (refuse all writes), so that no site takes writes until the
-            // promotion is done.
+            // A KvRestore that promotes a standby is polled twice as often, to shorten the outage. The source may
+            // already be sealed, so that no site takes writes until the promotion is done.
             TimeSpan pause = restore.Spec.From.Standby is null ? Recheck : Recheck / 2;
             if (restore.Status.ObservedGeneration == restore.Generation())
                 requeueDelay ??= pause;
@@ -228,8 +227,7 @@ public sealed class RestoreReconciler(
     }
 
     /// <summary>Derives a KvRestore's state from the cluster's status, once the cluster has begun to switch to the
-    /// restored data, or once the promotion of a standby site to a serving cluster can no longer be called
-    /// off.</summary>
+    /// restored data, or once the promotion of a standby can no longer be called off.</summary>
     /// <returns>Null if the KvRestore has reached neither of those points.</returns>
     private static RestoreStep? FollowSwitch(RestoreContext context)
     {
@@ -308,10 +306,9 @@ public sealed class RestoreReconciler(
         };
     }
 
-    /// <summary>Begins a KvRestore that promotes a standby (a cluster that replays the log backup of a cluster at
-    /// another site) to a serving cluster. The method notes the promotion in the cluster's status, and returns the plan
-    /// for a person to confirm. A switchover (a planned promotion) first waits for new tests of the standby's
-    /// site.</summary>
+    /// <summary>Begins a KvRestore that promotes a standby. The method notes the promotion in the cluster's status, and
+    /// returns the plan for a person to confirm. A switchover first waits for new trials of the standby's site.
+    /// </summary>
     private async Task<RestoreStep> AdmitPromotionAsync(RestoreContext context, CancellationToken token)
     {
         string member = StandbyRules.VolumeOf(context.View)!.Member;
@@ -320,7 +317,7 @@ public sealed class RestoreReconciler(
 
         // Reserves the number in the name of the standby's first member, and names the KvRestore in the cluster's
         // status unless the promotion is a drill. A new switchover also resets the condition Promotable, so that it
-        // cannot rely on earlier tests of the standby's site.
+        // cannot rely on earlier trials of the standby's site.
         void RecordPromotion(KvClusterStatus status)
         {
             PromotionMode? mode = context.From.Standby!.Mode;
@@ -372,10 +369,10 @@ public sealed class RestoreReconciler(
             await _jobs.DeleteAsync(restore.Namespace(), restore.Uid(), token);
     }
 
-    /// <summary>Whether the next phase ends a switchover (the planned promotion of a standby site) that has not been
-    /// committed. Only in that case may the KvRestore show the key that lifts the other site's seal and lets that site
-    /// write again, because otherwise both sites could take writes. The status must have been written for this very
-    /// object, because a status that a backup tool has copied from another object proves nothing.</summary>
+    /// <summary>Whether the next phase ends a switchover that has not been committed. Only in that case may the
+    /// KvRestore show the key that lifts the source's seal, because otherwise both sites could take writes. The status
+    /// must have been written for this very object, because a status that a backup tool has copied from another object
+    /// proves nothing.</summary>
     private static bool CallsOffSwitchover(V1KvRestore restore, RestorePhase next)
     {
         bool isUndecided = restore.Status is { Phase: RestorePhase.AwaitingConfirmation, Plan.SealRequest: not null };

@@ -65,8 +65,8 @@ internal static class RestoreRevision
     }
 
     /// <summary>Returns the highest revision that the backup or volume being restored is known to hold, or null if none
-    /// is known. For a log archive this covers all timelines (unbroken runs of the log) and not only the restored one,
-    /// so that the restored cluster shares no revision with any of them.</summary>
+    /// is known. For an archive this covers all timelines and not only the restored one, so that the restored cluster
+    /// shares no revision with any of them.</summary>
     /// <param name="restored">The revision of the restored data; null if it is not known yet.</param>
     private static long? HighestOfSource(RestoreContext context, long? restored) =>
         context.From.Archive is not null && context.Layout.Cluster.Status.Archive is { } archive

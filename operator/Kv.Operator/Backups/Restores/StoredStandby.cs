@@ -4,8 +4,7 @@ using Kv.Operator.Clusters.Status;
 
 namespace Kv.Operator.Backups.Restores;
 
-/// <summary>Whether a standby, which replays the archived log of a cluster at another site, is ready to be promoted to
-/// a serving cluster.</summary>
+/// <summary>Whether a standby is ready to be promoted.</summary>
 internal enum Promotability
 {
     /// <summary>The standby's site has not been examined yet, or has a problem. Such a problem blocks a planned
@@ -27,8 +26,7 @@ internal enum Promotability
 /// two conditions into typed values.</summary>
 internal sealed record StoredStandby
 {
-    /// <summary>Whether the standby keeps up with the archived log of its source, the cluster at the other
-    /// site.</summary>
+    /// <summary>Whether the standby keeps up with its source's archive.</summary>
     public bool IsFollowing { get; private init; }
 
     /// <summary>The time since which the standby is known not to keep up with the archived log of the cluster at the
@@ -41,8 +39,7 @@ internal sealed record StoredStandby
 
     public Promotability Promotability { get; private init; }
 
-    /// <summary>The sentence that tells the user whether the standby can be promoted to a serving cluster; empty if
-    /// there is none.</summary>
+    /// <summary>The sentence that tells the user whether the standby can be promoted; empty if there is none.</summary>
     public string PromotabilityMessage { get; private init; } = "";
 
     /// <summary>The problems and warnings that a person should read before promoting the standby, without those that
@@ -72,8 +69,7 @@ internal sealed record StoredStandby
         };
     }
 
-    /// <summary>Translates the condition Promotable, which says whether a standby site could become the serving
-    /// cluster, into a typed value.</summary>
+    /// <summary>Translates the condition Promotable into a typed value.</summary>
     private static Promotability PromotabilityOf(V1Condition? condition) => condition switch
     {
         { Reason: PromotionSteps.LoginMissing } => Promotability.LacksLogin,

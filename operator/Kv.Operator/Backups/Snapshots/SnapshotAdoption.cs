@@ -124,7 +124,7 @@ internal sealed class SnapshotAdoption(
             await _jobs.EndIfLateAsync(job, result, SnapshotJob.DeadlineOf(snapshot), cancellationToken);
 
         // Only a Job that has read the whole file reports a revision. A first Job may instead only learn the file's
-        // owner (the UID of the KvSnapshot that wrote it), which a second Job then needs to verify the file.
+        // owner, which a second Job then needs to verify the file.
         if (result.Revision is not null)
         {
             string message = $"The existing snapshot of revision {result.Revision} is verified.";

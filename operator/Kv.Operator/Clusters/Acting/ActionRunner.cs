@@ -97,9 +97,9 @@ internal sealed class ActionRunner(
         }
     }
 
-    /// <summary>Returns the record (the operator's own state in the KvCluster's status) to save after the API server
-    /// has refused an action. The record changes only if the action was to create a member's pod, and the member has
-    /// other pod settings, older or newer, that its next pod can try.</summary>
+    /// <summary>Returns the record to save after the API server has refused an action. The record changes only if the
+    /// action was to create a member's pod, and the member has other pod settings, older or newer, that its next pod
+    /// can try.</summary>
     private async Task<ClusterRecord> RecordRefusedPodAsync(
         PlannedPass pass, PlanContext context, KubernetesException refusal, CancellationToken token)
     {

@@ -71,7 +71,6 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
             ClusterAction.DeleteVolume delete => DeleteVolumeAsync(layout, delete, cancellationToken),
             ClusterAction.TakeLastSnapshot take => CreateAsync(UpgradeSnapshots.Build(layout, take), cancellationToken),
 
-            // The bridge is the temporary Secret that the members mount during a change of the certificate issuer.
             ClusterAction.SwitchTls { DropsBridge: true } last =>
                 client.DeleteAsync<V1Secret>(layout.BridgeSecretOf(last.Port), layout.Namespace, cancellationToken),
             ClusterAction.CreatePod create =>

@@ -26,7 +26,6 @@ internal sealed class AdoptionPreflight(IKubernetesClient client, ClusterLayout 
         CheckData(reports);
         await CheckTokensAsync(token, cancellationToken);
 
-        // An alias is a Service, often etcd's own, that the operator will point at the new members.
         foreach (string name in ServiceAliases.Of(layout))
         {
             V1Service? service = await client.GetAsync<V1Service>(name, layout.Namespace, cancellationToken);

@@ -35,9 +35,9 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
         private init;
     }
 
-    /// <summary>The layout from which Jobs and the archiver (the pod that continuously backs up the cluster's log) are
-    /// built. After a failed rollout, this layout has the newest settings with which a healthy member serves, so that
-    /// those pods do not get the settings that have failed. In all other cases it is the present layout.</summary>
+    /// <summary>The layout from which Jobs and the archiver are built. After a failed rollout, this layout has the
+    /// newest settings with which a healthy member serves, so that those pods do not get the settings that have failed.
+    /// In all other cases it is the present layout.</summary>
     public ClusterLayout Working =>
         cluster.Status?.FailedRollout is null ? this : WithTemplate(MemberSettings.LastServed(cluster.Status)) ?? this;
 
@@ -89,14 +89,13 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
     /// it.</summary>
     public bool IsAsleep => cluster.Status?.Hibernation is { Step: not nameof(HibernationStep.TakingSnapshot) };
 
-    /// <summary>Whether the cluster is a standby, which replays the backed-up log of a cluster at another site and
-    /// serves no clients. This stays true while the standby is being promoted to a serving cluster.</summary>
+    /// <summary>Whether the cluster is a standby. This stays true while the standby is being promoted.</summary>
     public bool IsStandby => IsStandbyCluster(cluster);
 
     /// <summary>Whether this cluster is a standby that has taken over from another site but still refuses writes,
     /// because its second member does not vote yet. That is the case if the status lists the problem Sealed without a
-    /// seal in status.seal, because that field records only the seal (the ban on writes) of a cluster that is handing
-    /// over to its standby.</summary>
+    /// seal in status.seal, because that field records only the seal of a cluster that is handing over to its standby.
+    /// </summary>
     public bool AwaitsSecondMember => cluster.Status?.Seal?.Step is not (SealStep.Sealing or SealStep.Sealed) &&
         cluster.Status?.Problems?.Any(each => each.Reason == nameof(BlockReason.Sealed)) == true;
 
@@ -130,19 +129,18 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
     /// set.</summary>
     public RecoveryRequest? RecoveryRequest => RecoveryRequest.Read(cluster.GetAnnotation(Names.Recover));
 
-    /// <summary>Where the archive, the continuous backup of the cluster's log, is stored; null if the spec asks for no
-    /// archive, or names no destination for it.</summary>
+    /// <summary>Where the archive is stored; null if the spec asks for no archive, or names no destination for it.
+    /// </summary>
     public SnapshotDestination? ArchiveDestination =>
         Spec.Archive is { } archive ? archive.Destination ?? Spec.Snapshots?.Destination : null;
 
-    /// <summary>The owner ID in the cluster's archive (the continuous backup of its log). The ID links the archive's
-    /// timelines, which are its unbroken runs of log, across restores. A cluster that has been a standby of another
-    /// site in between gets a new owner ID. The deletion of expired backups therefore spares the timelines of the old
-    /// owner, and the notice that the old owner was replaced does not stop the cluster.</summary>
+    /// <summary>The owner ID in the cluster's archive. The ID links the archive's timelines across restores. A cluster
+    /// that has been a standby of another site in between gets a new owner ID. The deletion of expired backups
+    /// therefore spares the timelines of the old owner, and the notice that the old owner was replaced does not stop
+    /// the cluster.</summary>
     public string ArchiveOwner => cluster.Status?.SetAside is { } id ? $"{Uid}-{id}" : Uid;
 
-    /// <summary>The Secret with the private key that decrypts the cluster's own archive, which is the continuous backup
-    /// of its log.</summary>
+    /// <summary>The Secret with the private key that decrypts the cluster's own archive.</summary>
     public string ArchiveIdentitySecret => Spec.Archive?.IdentitySecret ?? IdentitySecret;
 
     /// <summary>The Secret with the private key that decrypts an encrypted backup during a restore.</summary>
@@ -243,8 +241,8 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
     public IReadOnlyList<string> ExtraNames() =>
         [.. Tls?.Client?.ExtraNames ?? [], .. (Spec.ClientService?.Aliases ?? []).SelectMany(NamesOf)];
 
-    /// <summary>Whether a KvCluster is a standby, which replays the backed-up log of a cluster at another site and
-    /// serves no clients. A cluster that has formed, and so has an ID, is never a standby.</summary>
+    /// <summary>Whether a KvCluster is a standby. A cluster that has formed, and so has an ID, is never a standby.
+    /// </summary>
     public static bool IsStandbyCluster(V1KvCluster each)
     {
         bool hasFormed = each.Status?.ClusterId is not null;

@@ -20,8 +20,8 @@ public sealed class FleetPace(Func<int> countClusters)
     /// <summary>The time within which all objects that are not watched, such as Secrets, are read again.</summary>
     public TimeSpan RereadRound => RereadShare * countClusters();
 
-    /// <summary>Returns the interval at which the operator polls a healthy cluster's members, and the pod that backs up
-    /// its log. A poll costs CPU time, but no request to the API server.</summary>
+    /// <summary>Returns the interval at which the operator polls a healthy cluster's members and its archiver. A poll
+    /// costs CPU time, but no request to the API server.</summary>
     /// <param name="usual">The interval for an operator with few clusters, which is also the minimum.</param>
     public TimeSpan BetweenPolls(TimeSpan usual) =>
         Longer(usual, TimeSpan.FromTicks(Math.Min(PollMax.Ticks, PollShare.Ticks * countClusters())));

@@ -77,8 +77,7 @@ public sealed class ReconcileState
     /// reached its plan.</summary>
     public PlanContext? View { get; set; }
 
-    /// <summary>Whether every alias leads to the operator's members. An alias is a Service that the operator takes over
-    /// from an adopted etcd cluster, so that the clients keep their address.</summary>
+    /// <summary>Whether every Service alias leads to the operator's members.</summary>
     public bool AreAliasesKept { get; set; }
 
     /// <summary>The time and the error of the operator's last compaction of the key history if it failed; otherwise

@@ -3,8 +3,8 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Clusters.Model;
 
-/// <summary>The point up to which <c>kv-node archive restore</c> replays an archive, which is the continuous backup of
-/// a cluster's log. If no time, revision or deleted key is set, the command restores the latest state.</summary>
+/// <summary>The point up to which <c>kv-node archive restore</c> replays an archive. If no time, revision or deleted
+/// key is set, the command restores the latest state.</summary>
 public sealed record ArchiveTarget
 {
     public string? Time { get; init; }

@@ -27,8 +27,8 @@ public enum PodStart
 /// it observes the result. <see cref="RecordIntent"/> returns the record to save before the action runs.</summary>
 public abstract record ClusterAction(string Why)
 {
-    /// <summary>Returns the record (the operator's own state in the KvCluster's status) to save before the action runs,
-    /// so that the next pass can finish the action after a crash. By default the record stays as it is.</summary>
+    /// <summary>Returns the record to save before the action runs, so that the next pass can finish the action after a
+    /// crash. By default the record stays as it is.</summary>
     public virtual ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) => record;
 
     /// <summary>Returns the record to save in the KvCluster's status after the action has succeeded. That write can be
@@ -74,16 +74,15 @@ public abstract record ClusterAction(string Why)
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) => record.WithoutCluster();
     }
 
-    /// <summary>Turns a stopped cluster into a standby, which follows the backups of a cluster at another site, by
-    /// dropping its members from the record. This change is recorded as a recovery. The members' volumes get that
-    /// recovery's number, so that a KvRestore can return to them.</summary>
+    /// <summary>Turns a stopped cluster into a standby by dropping its members from the record. This change is recorded
+    /// as a recovery. The members' volumes get that recovery's number, so that a KvRestore can return to them.
+    /// </summary>
     /// <param name="Recovery">The sequence number of that recovery.</param>
     public sealed record BecomeStandby(int Recovery, string Why) : ClusterAction(Why)
     {
-        /// <summary>Returns the record (the operator's own state in the KvCluster's status) without the cluster's ID
-        /// and members. The old ID is kept in SetAside. The change is also entered as a recovery (a replacement of the
-        /// cluster's data) that has already ended, so that the old members' volumes can be filed under its
-        /// number.</summary>
+        /// <summary>Returns the record without the cluster's ID and members. The old ID is kept in SetAside. The change
+        /// is also entered as a recovery that has already ended, so that the old members' volumes can be filed under
+        /// its number.</summary>
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
             record.WithoutCluster() with
             {
@@ -115,9 +114,9 @@ public abstract record ClusterAction(string Why)
         /// template with which any member has already worked.</summary>
         internal string? RollsTo { get; init; }
 
-        /// <summary>Returns the record (the operator's own state in the KvCluster's status) with the new member in the
-        /// phase Joining, and with the member's number used up. A rolling update in progress is prepared for the change
-        /// of the membership, so that it does not report that change as unexpected.</summary>
+        /// <summary>Returns the record with the new member in the phase Joining, and with the member's number used up.
+        /// A rolling update in progress is prepared for the change of the membership, so that it does not report that
+        /// change as unexpected.</summary>
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now)
         {
             ClusterRecord joined = record.ExpectingChange()
@@ -133,8 +132,8 @@ public abstract record ClusterAction(string Why)
     /// was lost.</summary>
     public sealed record RebuildStatus(string Member, int Serial, MemberPhase Phase, string Why) : ClusterAction(Why)
     {
-        /// <summary>Returns the record (the operator's own state in the KvCluster's status) with the missing member in
-        /// the given phase, and with the member's number used up, so that no new member gets the same name.</summary>
+        /// <summary>Returns the record with the missing member in the given phase, and with the member's number used
+        /// up, so that no new member gets the same name.</summary>
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
             record.ExpectingChange()
                 .With(new MemberRecord(Member, Serial) { Since = now, Phase = Phase, Reason = Why }) with
@@ -176,11 +175,10 @@ public abstract record ClusterAction(string Why)
         /// members with this member, and is null in all other steps.</summary>
         internal MemberRecord? Successor { get; init; }
 
-        /// <summary>Returns the record (the operator's own state in the KvCluster's status) in which the recovery in
-        /// progress, which replaces the cluster's data, has entered the given step. Some steps change more. Forcing
-        /// puts the surviving member that supplies the data in the phase Ready. Seeding clears the cluster ID if a new
-        /// cluster must form. And the step that names a Successor replaces the cluster's ID and all members with those
-        /// of the restored cluster.</summary>
+        /// <summary>Returns the record in which the recovery in progress has entered the given step. Some steps change
+        /// more. Forcing puts the survivor in the phase Ready. Seeding clears the cluster ID if a new cluster must
+        /// form. And the step that names a Successor replaces the cluster's ID and all members with those of the
+        /// restored cluster.</summary>
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now)
         {
             RecoveryRecord recovery = record.Recovery!;
@@ -209,9 +207,9 @@ public abstract record ClusterAction(string Why)
 
     public sealed record EndRecovery(string Why) : ClusterAction(Why)
     {
-        /// <summary>Returns the record (the operator's own state in the KvCluster's status) in which the recovery in
-        /// progress, which was to replace the cluster's data, has become the last finished recovery. The entry says
-        /// whether the data was replaced, which is so only if the recovery had reached its final step.</summary>
+        /// <summary>Returns the record in which the recovery in progress has become the last finished recovery. The
+        /// entry says whether the cluster's data was replaced, which is so only if the recovery had reached its final
+        /// step.</summary>
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now)
         {
             if (record.Recovery is not { } recovery)
@@ -270,8 +268,8 @@ public abstract record ClusterAction(string Why)
 
     public sealed record SwitchTls(TlsPort Port, TlsState State, string Why) : ClusterAction(Why)
     {
-        /// <summary>Whether this action is the last step of a change of certificate issuer. No pod mounts the temporary
-        /// Secret of that change (the bridge) any more, so the action also deletes that Secret.</summary>
+        /// <summary>Whether this action is the last step of a change of certificate issuer. No pod mounts the bridge
+        /// Secret of that change any more, so the action also deletes that Secret.</summary>
         public bool DropsBridge { get; init; }
 
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
@@ -308,14 +306,13 @@ public abstract record ClusterAction(string Why)
         public string Annotation { get; init; } = Api.Names.Recover;
     }
 
-    /// <summary>Takes a volume out of use ("fences" it). The claim is kept, but no longer belongs to a
-    /// member.</summary>
+    /// <summary>Takes a volume out of use ("fences" it). The claim is kept, but no longer belongs to a member, and no
+    /// member may start from it.</summary>
     /// <param name="Recovery">The number of the recovery that fences the volume. It is 0 if the volume is one of
     /// several copied volumes, and another copy was chosen as the source of the data.</param>
     public sealed record FenceVolume(string Member, string Uid, int Recovery, string Why) : ClusterAction(Why);
 
-    /// <summary>Puts a claim that was kept out of use (fenced) into use, as the volume of a restored cluster's first
-    /// member.</summary>
+    /// <summary>Puts a fenced claim into use, as the volume of a restored cluster's first member.</summary>
     public sealed record UseVolume(string Member, string Uid, ulong ClusterId, string Why) : ClusterAction(Why);
 
     public sealed record CreateVolume(string Member, string Why) : ClusterAction(Why);
@@ -383,9 +380,9 @@ public abstract record ClusterAction(string Why)
         /// with which it last worked. It is null for any other deletion.</summary>
         internal FailedRollout? Failure { get; init; }
 
-        /// <summary>Returns the record (the operator's own state in the KvCluster's status) that decides which settings
-        /// the member's next pod gets. It notes either that the new settings have failed, so that the member returns to
-        /// its old ones, or which settings the member is to try. For any other deletion it stays as it is.</summary>
+        /// <summary>Returns the record that decides which settings the member's next pod gets. It notes either that the
+        /// new settings have failed, so that the member returns to its old ones, or which settings the member is to
+        /// try. For any other deletion it stays as it is.</summary>
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now)
         {
             if (Failure is not null)
@@ -483,8 +480,7 @@ public abstract record ClusterAction(string Why)
             record.Change(Member, member => member with { DefragmentedAt = now });
     }
 
-    /// <summary>Lets a standby cluster that has been promoted to serve clients accept writes, by lifting the seal (a
-    /// ban on all writes) under which it started.</summary>
+    /// <summary>Lets a promoted standby accept writes, by lifting the seal under which it started.</summary>
     /// <param name="Id">The ID of the seal.</param>
     public sealed record LiftSeal(string Id, string Why) : ClusterAction(Why);
 

@@ -1,7 +1,7 @@
 namespace Kv.Operator.Clusters.Model;
 
-/// <summary>The decisions that the operator saves in a cluster's status because it cannot derive them from observation.
-/// Each is saved before it is carried out.</summary>
+/// <summary>The record, which holds the decisions that the operator saves in a cluster's status because it cannot
+/// derive them from observation. Each decision is saved before it is carried out.</summary>
 public sealed record ClusterRecord
 {
     /// <summary>The cluster ID; 0 until the cluster has formed. Bootstrapping is allowed only while it is 0, even if
@@ -57,8 +57,7 @@ public sealed record ClusterRecord
     /// formed.</summary>
     public TlsRecord? Tls { get; init; }
 
-    /// <summary>The progress of hibernation, in which all members are stopped on purpose. It is null while the cluster
-    /// runs normally.</summary>
+    /// <summary>The progress of hibernation. It is null while the cluster runs normally.</summary>
     public HibernationRecord? Hibernation { get; init; }
 
     /// <summary>The ID that the cluster had before it last gave up its members to become the standby of another

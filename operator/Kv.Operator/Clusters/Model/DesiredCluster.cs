@@ -51,13 +51,12 @@ public sealed record DesiredCluster
     /// spec names no ID.</summary>
     public ulong SetAside { get; init; }
 
-    /// <summary>The ID of the seal (a ban on all writes) that the cluster has or is about to get, so that a standby at
-    /// another site can take over; null if there is no such seal.</summary>
+    /// <summary>The ID of the seal that the cluster has or is about to get, so that a standby at another site can take
+    /// over; null if there is no such seal.</summary>
     public string? Seal { get; init; }
 
-    /// <summary>The notice which says that a standby at another site has been promoted to replace this cluster. The
-    /// standby writes it into this cluster's archive, the continuous backup of its log. This is null if there is no
-    /// such notice.</summary>
+    /// <summary>The source notice that a promoted standby has written into this cluster's archive; null if there is
+    /// none.</summary>
     public SeenSourceNotice? SourceNotice { get; init; }
 
     /// <summary>Whether the cluster has an archive, and its archiver has yet to say whether a mark stops the cluster.
@@ -71,8 +70,8 @@ public sealed record DesiredCluster
     /// spec.hibernated does not ask for that.</summary>
     public bool StopsItself { get; init; }
 
-    /// <summary>Whether this cluster, which no longer serves clients, must drop its members and become a standby, which
-    /// follows the backups of a cluster at another site.</summary>
+    /// <summary>Whether this cluster, which no longer serves clients, must drop its members and become a standby.
+    /// </summary>
     public bool BecomesStandby { get; init; }
 
     /// <summary>Whether the operator may move members so that fewer share a Kubernetes node.</summary>
@@ -120,8 +119,7 @@ public sealed record DesiredCluster
     /// defragmentation off.</summary>
     public long DefragmentFromBytes { get; init; }
 
-    /// <summary>The KvCluster's recover annotation, with which a user requests a restore; null if the annotation is not
-    /// set.</summary>
+    /// <summary>The KvCluster's recover annotation; null if the annotation is not set.</summary>
     public AnnotatedRequest? Request { get; init; }
 
     /// <summary>The release or etcd version in the image's tag; null if the tag is neither, or if version checks are

@@ -57,7 +57,7 @@ public sealed record ObservedCluster
     /// was not refused.</summary>
     public RefusedRollout? RefusedRollout { get; init; }
 
-    /// <summary>Why the snapshot or log archive from which the cluster's first member is to be restored cannot be read;
+    /// <summary>Why the snapshot or archive from which the cluster's first member is to be restored cannot be read;
     /// null if it can be, or if none is needed.</summary>
     public string? SnapshotProblem { get; init; }
 
@@ -93,8 +93,7 @@ public sealed record ObservedCluster
     /// there is nothing to wait for.</summary>
     public string? AwaitedAuth { get; init; }
 
-    /// <summary>The state of the running etcd cluster whose members the operator is replacing with its own (an
-    /// adoption); null if no adoption is in progress.</summary>
+    /// <summary>The state of the etcd cluster that is being adopted; null if no adoption is in progress.</summary>
     public ObservedSource? Source { get; init; }
 
     /// <summary>The KvSnapshot that must be verified before an upgrade starts, as named in the KvCluster's status; null
@@ -112,7 +111,7 @@ public sealed record ObservedCluster
     public bool AreCertificatesReady { get; init; } = true;
 
     /// <summary>For each port whose certificate issuer is changing, the time at which the operator last changed the
-    /// temporary Secret (the bridge) that the members mount during that change.</summary>
+    /// bridge Secret.</summary>
     public IReadOnlyDictionary<TlsPort, DateTimeOffset> BridgedAt { get; init; } =
         System.Collections.ObjectModel.ReadOnlyDictionary<TlsPort, DateTimeOffset>.Empty;
 
@@ -154,8 +153,7 @@ public sealed record MemberEntry(ulong Id, string Member, string PeerUrl)
     public bool IsOurs => !Member.StartsWith('~');
 }
 
-/// <summary>The observed state of a running etcd cluster that is being adopted, which means that the operator replaces
-/// its members with its own.</summary>
+/// <summary>The observed state of a running etcd cluster that is being adopted.</summary>
 /// <param name="ClusterId">The etcd cluster's ID; 0 if none of its endpoints responded.</param>
 public sealed record ObservedSource(ulong ClusterId)
 {

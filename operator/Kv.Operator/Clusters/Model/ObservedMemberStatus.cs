@@ -68,8 +68,8 @@ public sealed record ObservedMemberStatus(string Member, ulong Id, ulong Cluster
     /// the member's release does not support a preference for leaders.</summary>
     public bool? IsPreferred { get; init; }
 
-    /// <summary>The ID of the seal (a ban on all writes) that the member reports, or "none" if it is not sealed. This
-    /// is null if the member's release does not support seals.</summary>
+    /// <summary>The ID of the seal that the member reports, or "none" if it is not sealed. This is null if the member's
+    /// release does not support seals.</summary>
     public string? Seal { get; init; }
 
     /// <summary>The clients that have recently used the member's client port while it accepts both TLS and plain text.

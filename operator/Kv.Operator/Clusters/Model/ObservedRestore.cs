@@ -29,8 +29,8 @@ public sealed record ObservedRestore(RecoveryRecord Recovery, ulong ClusterId)
     public DateTimeOffset? ExpiresAt { get; init; }
 }
 
-/// <summary>The KvCluster's recover annotation, with which a user requests a restore. This type holds only what the
-/// planner needs, because a KvRestore carries out the request.</summary>
+/// <summary>The KvCluster's recover annotation. This type holds only what the planner needs, because a KvRestore
+/// carries out the request.</summary>
 public sealed record AnnotatedRequest(string Text)
 {
     /// <summary>Why the annotation has no effect; null if no problem is known.</summary>

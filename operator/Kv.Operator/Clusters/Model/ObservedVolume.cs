@@ -14,8 +14,8 @@ public sealed record ObservedVolume(string Member, string Uid, string Version)
     /// <summary>Whether the bound volume no longer exists, or is reachable only from a deleted node.</summary>
     public bool IsLost { get; init; }
 
-    /// <summary>The ID of the cluster whose data the volume holds, from an annotation that the operator puts on the
-    /// claim; 0 if the claim has no such annotation yet.</summary>
+    /// <summary>The ID of the cluster whose data the volume holds, from the mark, an annotation that the operator puts
+    /// on the claim; 0 if the claim has no mark yet.</summary>
     public ulong MarkedFor { get; init; }
 
     /// <summary>Whether the volume was kept after its member left, and now belongs to no member.</summary>
@@ -66,8 +66,7 @@ public sealed record ObservedVolume(string Member, string Uid, string Version)
     /// or a recovery took the volume out of use.</summary>
     public bool IsStale { get; init; }
 
-    /// <summary>The number of the recovery that took this volume out of use ("fenced" it); null if the volume is not
-    /// fenced.</summary>
+    /// <summary>The number of the recovery that fenced this volume; null if the volume is not fenced.</summary>
     public int? FencedBy { get; init; }
 
     /// <summary>The UID of the KvRestore that writes restored data onto this volume, and with which the volume is
@@ -78,9 +77,8 @@ public sealed record ObservedVolume(string Member, string Uid, string Version)
     /// </summary>
     public string? Replaces { get; init; }
 
-    /// <summary>The value of the annotation that identifies this claim as the volume of a standby, which replays
-    /// another cluster's log onto it. The value may say how far that replay has come. It is null for any other
-    /// volume.</summary>
+    /// <summary>The value of the annotation that identifies this claim as the volume of a standby. The value may say
+    /// how far that replay has come. It is null for any other volume.</summary>
     public string? StandbyNote { get; init; }
 
     public bool IsStandby => StandbyNote is not null;

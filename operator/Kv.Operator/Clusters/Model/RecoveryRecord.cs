@@ -1,7 +1,6 @@
 namespace Kv.Operator.Clusters.Model;
 
-/// <summary>Where the data comes from in a recovery, which replaces a cluster's data after a confirmed
-/// KvRestore.</summary>
+/// <summary>Where the data comes from in a recovery.</summary>
 public enum RecoverySource
 {
     Survivor,
@@ -56,9 +55,8 @@ public sealed record RecoveryRecord(string Request, int Number)
     /// <summary>The name of the KvSnapshot to restore; empty if the data comes from another source.</summary>
     public string Snapshot { get; init; } = "";
 
-    /// <summary>In a switchover to this standby cluster, the ID of the seal (a ban on all writes) that stopped the
-    /// cluster at the other site. The standby's data must match that cluster's data at the seal. This is null for any
-    /// other recovery.</summary>
+    /// <summary>In a switchover to this standby cluster, the ID of the seal that stopped the cluster at the other site.
+    /// The standby's data must match that cluster's data at the seal. This is null for any other recovery.</summary>
     public string? Seal { get; init; }
 
     /// <summary>The UID of the KvRestore that requested the recovery. It is empty if the recovery was begun by an
@@ -81,10 +79,10 @@ public sealed record RecoveryRecord(string Request, int Number)
     /// numbers belong to the old cluster.</summary>
     public int FirstSerial { get; init; }
 
-    /// <summary>Returns the name of the restored cluster's first member, during the steps in which the recovery (the
-    /// replacement of a cluster's data) starts that member and puts it in the place of the old members. Until that
-    /// member works, the cluster's status still lists the old members instead. Returns null in other steps, if a
-    /// surviving member supplies the data, or if no volume has the data yet.</summary>
+    /// <summary>Returns the name of the restored cluster's first member, during the steps in which the recovery starts
+    /// that member and puts it in the place of the old members. Until that member works, the cluster's status still
+    /// lists the old members instead. Returns null in other steps, if a surviving member supplies the data, or if no
+    /// volume has the data yet.</summary>
     public string? Successor()
     {
         bool startsNewMember = Source != RecoverySource.Survivor && Member.Length > 0;
@@ -103,7 +101,7 @@ public sealed record RecoveryRecord(string Request, int Number)
     };
 }
 
-/// <summary>A recovery (the replacement of a cluster's data) that has ended, with or without success.</summary>
+/// <summary>A recovery that has ended, with or without success.</summary>
 /// <param name="Request">What requested the recovery, such as a KvRestore or the value of the recover
 /// annotation.</param>
 /// <param name="Number">The recovery's sequence number in this cluster, starting at 1.</param>

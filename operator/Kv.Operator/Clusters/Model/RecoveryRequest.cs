@@ -8,10 +8,9 @@ namespace Kv.Operator.Clusters.Model;
 
 /// <summary>The parsed recover annotation of a KvCluster, with which a user requests a restore. The annotation is a
 /// short form of a KvRestore that includes its own confirmation: <c>survivor=MEMBER,confirm=UID</c>,
-/// <c>snapshot=NAME,confirm=UID</c> or <c>archive=MOMENT,confirm=CLUSTER_ID</c>. Only the archive form, which restores
-/// from the continuous backup of the log, may stop a cluster that has a quorum. That form is a dry run if it has no
-/// confirmation. The operator carries out each confirmed value only once, so a user adds <c>attempt=N</c> to repeat a
-/// request.</summary>
+/// <c>snapshot=NAME,confirm=UID</c> or <c>archive=MOMENT,confirm=CLUSTER_ID</c>. Only the archive form may stop a
+/// cluster that has a quorum. That form is a dry run if it has no confirmation. The operator carries out each confirmed
+/// value only once, so a user adds <c>attempt=N</c> to repeat a request.</summary>
 /// <param name="Text">The annotation value.</param>
 public sealed record RecoveryRequest(string Text)
 {
@@ -34,11 +33,10 @@ public sealed record RecoveryRequest(string Text)
 
     private string? Malformation { get; init; }
 
-    /// <summary>Parses the value of a KvCluster's recover annotation, with which a user requests a restore. The value
-    /// is a comma-separated list of key=value parts that names exactly one source of data: a surviving member, a
-    /// snapshot, or a moment in the archive (the continuous backup of the log). Returns null if the annotation is
-    /// missing or empty. A malformed value still gives a request, whose error <see cref="ProblemFor"/>
-    /// reports.</summary>
+    /// <summary>Parses the value of a KvCluster's recover annotation. The value is a comma-separated list of key=value
+    /// parts that names exactly one source of data: a surviving member, a snapshot, or a moment in the archive. Returns
+    /// null if the annotation is missing or empty. A malformed value still gives a request, whose error
+    /// <see cref="ProblemFor"/> reports.</summary>
     public static RecoveryRequest? Read(string? annotation)
     {
         string text = (annotation ?? "").Trim();
@@ -94,10 +92,9 @@ public sealed record RecoveryRequest(string Text)
         return request with { Malformation = "mixes parts of different requests" };
     }
 
-    /// <summary>Returns why the recover annotation, with which a user requests a restore, is malformed or is not
-    /// confirmed for this cluster. Returns null if it is valid. A restore from the archive (the continuous backup of
-    /// the log) is confirmed with the etcd cluster ID, and is a dry run without one. Any other restore is confirmed
-    /// with the KvCluster's UID.</summary>
+    /// <summary>Returns why the recover annotation is malformed or is not confirmed for this cluster. Returns null if
+    /// it is valid. A restore from the archive is confirmed with the etcd cluster ID, and is a dry run without one. Any
+    /// other restore is confirmed with the KvCluster's UID.</summary>
     /// <param name="clusterId">The cluster's ID in hexadecimal; null while the cluster has no ID.</param>
     public string? ProblemFor(string clusterUid, string? clusterId)
     {

@@ -49,8 +49,8 @@ internal sealed class ClusterObserver(
         return AddDerivedFacts(observation, preparation);
     }
 
-    /// <summary>Collects the facts that the planner needs: the operator's earlier decisions from the KvCluster's status
-    /// (the record), the pods and claims, the members' answers, and the backup to restore, if any.</summary>
+    /// <summary>Collects the facts that the planner needs: the record, the pods and claims, the members' answers, and
+    /// the backup to restore, if any.</summary>
     private async Task<Observation> ReadAsync(
         ClusterLayout layout,
         DesiredCluster desired,
@@ -175,8 +175,7 @@ internal sealed class ClusterObserver(
     }
 
     /// <summary>Adds the KvRestores that a user has confirmed, and the state of the successor. The successor is the
-    /// first member of the restored cluster. It runs beside the old members while a recovery (a restore that replaces
-    /// an existing cluster's data) is in progress.</summary>
+    /// first member of the restored cluster. It runs beside the old members while a recovery is in progress.</summary>
     private async Task<ObservedCluster> AddRestoresAsync(
         ClusterLayout layout, ObservedCluster observed, MemberEndpoint? successor, CancellationToken token)
     {

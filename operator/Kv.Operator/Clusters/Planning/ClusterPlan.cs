@@ -79,9 +79,8 @@ public static class ClusterPlan
         // while the restore replaces its data.
         new("recover quorum", ProgressReason.Recovering, RecoveryRules.Recover),
 
-        // Ends the plan of a standby, which is a cluster without members that replays the backed-up log of a cluster at
-        // another site. This rule precedes "bootstrap", because only a confirmed KvRestore may give a standby its first
-        // member.
+        // Ends the plan of a standby. This rule precedes "bootstrap", because only a confirmed KvRestore may give a
+        // standby its first member.
         new("stand by", ProgressReason.Standby, StandbyRules.StandBy),
 
         // Rebuilds a lost status from the volumes and the member list. This rule precedes "bootstrap", which would take
@@ -142,9 +141,8 @@ public static class ClusterPlan
         // may return only with the new image, and no snapshot can be taken without a quorum.
         new("upgrade without quorum", ProgressReason.Rolling, UpgradeRules.SkipForLostQuorum),
 
-        // Reports an invalid recover annotation, with which a user asks for a restore, on a cluster without a quorum.
-        // This rule follows the rules that recreate pods, so that a bad annotation cannot keep the cluster from healing
-        // by itself.
+        // Reports an invalid recover annotation on a cluster without a quorum. This rule follows the rules that
+        // recreate pods, so that a bad annotation cannot keep the cluster from healing by itself.
         new("reject invalid recovery", ProgressReason.QuorumLost, RecoveryRules.RefuseRequest),
 
         // Reports a problem with the etcd cluster that is being adopted. This rule precedes "wait for quorum", so that
@@ -161,9 +159,8 @@ public static class ClusterPlan
     /// take writes and to tolerate a failure.</summary>
     private static readonly PlanRule[] FinishChanges =
     [
-        // Lifts the promotion seal, which makes a standby that has taken over from another site refuse writes until a
-        // second member votes. This rule leads its stage, because clients are waiting to write, and lifting the seal
-        // needs no repair first.
+        // Lifts the promotion seal once a second member votes. This rule leads its stage, because clients are waiting
+        // to write, and lifting the seal needs no repair first.
         new("open promoted cluster", ProgressReason.Recovering, PromotionRules.LiftSeal),
 
         // Transfers the leadership as the move-leader annotation requests. The transfer needs only a quorum, so it does
@@ -244,9 +241,8 @@ public static class ClusterPlan
         // precedes "rolling update", so that the report comes before the first member is upgraded.
         new("skip upgrade snapshot", ProgressReason.Rolling, UpgradeRules.SkipSnapshot),
 
-        // Restarts the next member whose settings are outdated. A seal, which makes the cluster refuse writes for a
-        // switchover to another site, suspends every rollout. The reason is that the new image might be a release that
-        // lets a person lift the seal like an ordinary etcd alarm.
+        // Restarts the next member whose settings are outdated. A seal for a switchover suspends every rollout. The
+        // reason is that the new image might be a release that lets a person lift the seal like an ordinary etcd alarm.
         new("rolling update", ProgressReason.Rolling, context =>
             context.Desired.Seal is null ? RollingUpdateRules.Roll(context) : null),
 
@@ -319,8 +315,8 @@ public static class ClusterPlan
         // because a pod on a dead node may never terminate, and does no harm once its member is removed.
         new("wait for cleanup", ProgressReason.Removing, RemovalRules.AwaitCleanup),
 
-        // Reports on the recover annotation, with which a user asks for a restore, if the cluster has a quorum. This
-        // rule is late, because the annotation must not block the maintenance of a working cluster.
+        // Reports on the recover annotation if the cluster has a quorum. This rule is late, because the annotation must
+        // not block the maintenance of a working cluster.
         new("reject unneeded recovery", ProgressReason.Recovering, RecoveryRules.ReportRequest),
 
         // Waits for the pod of a healthy member to become ready. This rule is late, because a failing sidecar can keep

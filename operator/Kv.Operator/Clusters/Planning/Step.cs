@@ -25,8 +25,7 @@ public sealed record Step(DesiredCluster Desired, ProgressReason Reason, Cluster
     /// action.</summary>
     public bool IsLastResort { get; init; }
 
-    /// <summary>The message that explains why the adoption (the takeover of a running etcd cluster by the operator's
-    /// members) has stalled; null if no adoption has stalled.</summary>
+    /// <summary>The message that explains why the adoption has stalled; null if no adoption has stalled.</summary>
     public string? AdoptionDelay { get; init; }
 
     /// <summary>Whether the members serve their clients, but deny the operator access, so that the operator knows their

@@ -59,9 +59,9 @@ internal sealed class SpecCheck(IKubernetesClient client, OperatorDefaults defau
         return refused.Length > 0 ? TenantLimits.Describe(refused) : EndpointLogins.Problem;
     }
 
-    /// <summary>Asks the API server in a dry run whether it accepts a member's pod, if the spec has pod settings (a
-    /// template) that the status does not list yet. Only a pod that is invalid counts as a problem of the spec. A pod
-    /// that a policy or a quota forbids may be allowed later, so the rollout reports such a refusal instead.</summary>
+    /// <summary>Asks the API server in a dry run whether it accepts a member's pod, if the spec has a pod template that
+    /// the status does not list yet. Only a pod that is invalid counts as a problem of the spec. A pod that a policy or
+    /// a quota forbids may be allowed later, so the rollout reports such a refusal instead.</summary>
     /// <returns>The API server's error if the spec is invalid; otherwise null.</returns>
     private async Task<string?> TryPodAsync(
         ClusterLayout layout, DesiredCluster desired, CancellationToken cancellationToken)

@@ -4,9 +4,8 @@ using Kv.Operator.Clusters.Planning.Context;
 
 namespace Kv.Operator.Clusters.Recording;
 
-/// <summary>Notices when an adoption, which replaces the members of a running etcd cluster with the operator's, stops
-/// advancing. Only a member that has finished joining or leaving counts as progress, so an action that is retried again
-/// and again is noticed too.</summary>
+/// <summary>Notices when an adoption stops advancing. Only a member that has finished joining or leaving counts as
+/// progress, so an action that is retried again and again is noticed too.</summary>
 public sealed class AdoptionProgress
 {
     private static readonly TimeSpan ReportAfter = TimeSpan.FromMinutes(1);
@@ -18,9 +17,8 @@ public sealed class AdoptionProgress
     /// if that request was not refused. The message about a delayed adoption quotes it.</summary>
     public string? Refusal { get; set; }
 
-    /// <summary>Notes the progress of an adoption, in which the operator's members replace those of a running etcd
-    /// cluster. Returns a message that explains the delay if no member has finished joining or leaving for a minute;
-    /// otherwise null.</summary>
+    /// <summary>Notes the progress of an adoption. Returns a message that explains the delay if no member has finished
+    /// joining or leaving for a minute; otherwise null.</summary>
     /// <param name="step">The action that this reconcile pass has chosen. An idle or blocked pass resets the
     /// timer.</param>
     public string? Observe(PlanContext context, Step step)

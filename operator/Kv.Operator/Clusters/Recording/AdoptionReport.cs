@@ -13,9 +13,7 @@ internal static class AdoptionReport
 
     private const string Adopted = "Adopted";
 
-    /// <summary>Builds status.adoption, which shows how far the operator has come in taking over a running etcd
-    /// cluster, and which of etcd's original members remain. Returns null if the cluster adopts none, and never
-    /// has.</summary>
+    /// <summary>Builds status.adoption. Returns null if the cluster adopts none, and never has.</summary>
     /// <param name="before">The entry that the status has now.</param>
     public static KvAdoptionStatus? Make(PlanContext context, KvAdoptionStatus? before)
     {

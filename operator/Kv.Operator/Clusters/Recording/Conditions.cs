@@ -112,8 +112,8 @@ public static class Conditions
         writer.Set(ConditionTypes.Available, false, ReasonForUnavailability(context, step), step.Describe());
     }
 
-    /// <summary>Returns the reason for a false condition Available: the cluster is still forming, is a standby that
-    /// only replays another site's log, has lost its data, is hibernated on purpose, or has lost its quorum.</summary>
+    /// <summary>Returns the reason for a false condition Available: the cluster is still forming, is a standby, has
+    /// lost its data, is hibernated on purpose, or has lost its quorum.</summary>
     private static string ReasonForUnavailability(PlanContext context, Step step)
     {
         // A cluster that is being recovered from a snapshot was available before, so it reports an outage and not

@@ -120,10 +120,9 @@ public static class StatusReport
         return security;
     }
 
-    /// <summary>Clears the status fields that described a cluster as the one that a standby follows, when that cluster
-    /// becomes a standby itself. The same write of the status drops the cluster's members. So neither the old ban on
-    /// writes (the seal) nor the old notice that a standby has taken over can stop the cluster that forms when this
-    /// standby is promoted.</summary>
+    /// <summary>Clears the status fields that described a cluster as a source, when that cluster becomes a standby
+    /// itself. The same write of the status drops the cluster's members. So neither the old seal nor the old source
+    /// notice can stop the cluster that forms when this standby is promoted.</summary>
     private static void ForgetSource(KvClusterStatus status)
     {
         status.Standby = new KvStandbyStatus();
@@ -135,9 +134,9 @@ public static class StatusReport
     }
 
     /// <summary>Builds status.settings, to which the operator can return if a later spec is invalid or fails. It keeps
-    /// the last valid settings, and the settings behind each pod template (the hash of a member's pod) in use. Returns
-    /// null if no valid spec is known, or if the cluster has not formed. A standby with access to the host gets the
-    /// last valid settings nonetheless, because they let it keep that access when another field changes.</summary>
+    /// the last valid settings, and the settings behind each pod template in use. Returns null if no valid spec is
+    /// known, or if the cluster has not formed. A standby with access to the host gets the last valid settings
+    /// nonetheless, because they let it keep that access when another field changes.</summary>
     private static KvSettingsStatus? SettingsOf(ClusterLayout layout, PlanContext context)
     {
         bool hasTemplates = context.Observed.Templates.Count > 0;
@@ -166,8 +165,8 @@ public static class StatusReport
     {
         bool hasFormed = observation.Observed.Record.ClusterId != 0;
 
-        // A fenced volume is one that no member may start from. A volume that was prepared for a pending restore is
-        // fenced too, but is not old. The same holds for the volume of a standby, which replays another site's log.
+        // A volume that was prepared for a pending restore is fenced too, but is not old. The same holds for the volume
+        // of a standby.
         IEnumerable<ObservedVolume> fenced = observation.Observed.Volumes
             .Where(volume => volume is { IsOurs: true, IsTerminating: false, FencedBy: not null, PreparedFor: null })
             .Where(volume => hasFormed || !volume.IsStandby); // A standby's own volume is fenced, but in use.

@@ -52,9 +52,8 @@ internal static class ClaimChanges
         claim.SetAnnotation(Names.Home, ClaimHome.Of(layout, claim).ToString());
     }
 
-    /// <summary>Puts a claim that was kept out of use (fenced) into service, as the volume of a member of the cluster
-    /// with this ID. That happens when a restore or a standby's promotion has prepared the data. The caller saves the
-    /// claim.</summary>
+    /// <summary>Puts a fenced claim into service, as the volume of a member of the cluster with this ID. That happens
+    /// when a restore or a standby's promotion has prepared the data. The caller saves the claim.</summary>
     public static void Use(ClusterLayout layout, V1PersistentVolumeClaim claim, ulong clusterId)
     {
         claim.SetLabel(Names.Retained, null);
@@ -75,8 +74,8 @@ internal static class ClaimChanges
         claim.SetAnnotation(Names.CopiedRevision, $"{take.Revision}");
     }
 
-    /// <summary>Fences a claim, which means that the claim is kept, but no member may start from it. The annotation
-    /// names the number of the restore that takes the claim out of use. The caller saves the claim.</summary>
+    /// <summary>Fences a claim, with an annotation that names the number of the restore. The caller saves the claim.
+    /// </summary>
     public static void Fence(ClusterLayout layout, V1PersistentVolumeClaim claim, ClusterAction.FenceVolume fence)
     {
         Label(layout, claim, fence.Member);

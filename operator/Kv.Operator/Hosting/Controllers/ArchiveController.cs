@@ -6,18 +6,17 @@ using Kv.Operator.Backups.Archives;
 
 namespace Kv.Operator.Hosting.Controllers;
 
-/// <summary>The controller that reconciles each cluster's archive, which is the continuous backup of the cluster's
-/// log.</summary>
+/// <summary>The controller that reconciles each cluster's archive.</summary>
 public sealed class ArchiveController(ArchiveReconciler reconciler) : ClusterPartController(
     cluster => cluster.Spec.Archive is not null || cluster.Status?.Archive is not null)
 {
-    /// <summary>Maps the pod of an archiver, which continuously backs up a cluster's log, to that cluster.</summary>
+    /// <summary>Maps the pod of an archiver to its cluster.</summary>
     public static IEnumerable<ObjectKey> ClusterOf(V1Pod pod) =>
         pod.GetLabel(ArchiverPod.Label) is { } cluster ? [new ObjectKey(pod.Namespace(), cluster)] : [];
 
     public static bool IsFailing(V1KvCluster cluster) => StoredArchive.Read(cluster).Problem is not null;
 
-    /// <summary>Drops what the operator remembers about the continuous backup of a deleted cluster.</summary>
+    /// <summary>Drops what the operator remembers about the archive of a deleted cluster.</summary>
     public override Task<ReconciliationResult<V1KvCluster>> DeletedAsync(
         V1KvCluster entity, CancellationToken cancellationToken)
     {
@@ -25,8 +24,8 @@ public sealed class ArchiveController(ArchiveReconciler reconciler) : ClusterPar
         return base.DeletedAsync(entity, cancellationToken);
     }
 
-    /// <summary>Runs one pass over a cluster's archive, which is the continuous backup of its log. Returns the delay
-    /// until the next pass, or null if none is needed.</summary>
+    /// <summary>Runs one pass over a cluster's archive. Returns the delay until the next pass, or null if none is
+    /// needed.</summary>
     protected override async Task<TimeSpan?> ReconcilePartAsync(V1KvCluster cached, CancellationToken token)
     {
         // A routine pass is one that only a timer or the operator's start has asked for. It polls the archive without

@@ -4,8 +4,8 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Hosting.Controllers;
 
-/// <summary>The controller for an optional feature of a cluster, such as the continuous backup of its log. The feature
-/// owns its own fields in the cluster's status.</summary>
+/// <summary>The controller for an optional feature of a cluster, such as its archive. The feature owns its own fields
+/// in the cluster's status.</summary>
 /// <param name="hasPart">Tells whether a cluster uses the feature. Clusters that do not are skipped, to save API
 /// requests.</param>
 public abstract class ClusterPartController(Func<V1KvCluster, bool> hasPart) : IEntityController<V1KvCluster>

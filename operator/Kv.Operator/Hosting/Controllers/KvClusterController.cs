@@ -68,10 +68,9 @@ public sealed class KvClusterController(
         }
     }
 
-    /// <summary>Reconciles the cluster, then its tasks as one of two sites (a standby that replays another cluster's
-    /// backups, or the source of those backups), and then its KvRestores. The later steps run even if a member has
-    /// rejected a call, because a restore may be the remedy for a cluster that rejects every call. Returns the shortest
-    /// requeue delay that a step asks for, or null if no step asks for a requeue.</summary>
+    /// <summary>Reconciles the cluster, then its tasks as one of two sites, and then its KvRestores. The later steps
+    /// run even if a member has rejected a call, because a restore may be the remedy for a cluster that rejects every
+    /// call. Returns the shortest requeue delay that a step asks for, or null if no step asks for a requeue.</summary>
     private async Task<TimeSpan?> RunReconcilersAsync(
         string @namespace, string name, CancellationToken cancellationToken)
     {

@@ -28,8 +28,8 @@ public sealed class SnapshotScheduleController(ScheduleReconciler reconciler) : 
 
     /// <summary>Whether a change to a KvCluster requires a pass over the cluster's backups. Besides a user's edit, some
     /// changes of the status count. The cluster's ID, and whether it has a ready member, decide which snapshots are the
-    /// cluster's own. A recovery (a restore in place, or a rebuild after a lost quorum) counts even if it keeps the ID,
-    /// because a snapshot is taken after each recovery.</summary>
+    /// cluster's own. A recovery counts even if it keeps the ID, because a snapshot is taken after each recovery.
+    /// </summary>
     public static bool Matters(EntityChange<V1KvCluster> change)
     {
         if (ChangeFilters.ByIntent(change))

@@ -5,8 +5,8 @@ using Kv.Operator.Api;
 namespace Kv.Operator.Resources.Jobs;
 
 /// <summary>Computes the default resource requests and limits of a Job. The limits are copied from the members, for two
-/// reasons: a Job that replays a backup of the cluster's log holds the same key index in memory as a member, and if a
-/// ResourceQuota requires limits, the members already have them.</summary>
+/// reasons: a Job that replays the archive holds the same key index in memory as a member, and if a ResourceQuota
+/// requires limits, the members already have them.</summary>
 internal static class JobResources
 {
     public const string Ephemeral = "ephemeral-storage";

@@ -50,9 +50,9 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
             ? JobResources.ForStreaming(layout.Working.Spec.Resources)
             : JobResources.DefaultsFor(layout.Working.Spec.Resources);
 
-    /// <summary>Returns the bytes of temporary disk space that the container's kv-node command needs. A test restore of
-    /// the continuous backup needs room for the whole database. So does a snapshot to S3 with an older image, which
-    /// writes a local copy first. A streamed snapshot needs room only to compute its hash.</summary>
+    /// <summary>Returns the bytes of temporary disk space that the container's kv-node command needs. A trial restore
+    /// needs room for the whole database. So does a snapshot to S3 with an older image, which writes a local copy
+    /// first. A streamed snapshot needs room only to compute its hash.</summary>
     private static long ScratchBytesOf(V1Container container, V1KvCluster cluster)
     {
         bool isToS3 = container.Args?.Any(flag => flag.StartsWith("--to=s3:", StringComparison.Ordinal)) == true;

@@ -228,7 +228,7 @@ public static class MemberPod
         ];
 
         // While a port's certificate issuer changes, members mount the "bridge" instead of the issuer's Secret. The
-        // bridge is a temporary Secret that can hold the CAs of both issuers.
+        // bridge can hold the CAs of both issuers.
         string SecretOf(TlsPort port, string issued) =>
             layout.TlsState.Of(port).MountsBridge ? layout.BridgeSecretOf(port) : issued;
         if (layout.Spec.Storage.Log is not null)

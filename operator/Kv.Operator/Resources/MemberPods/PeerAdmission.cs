@@ -12,8 +12,8 @@ internal static class PeerAdmission
     private const string Flag = "--peer-cert-allowed-hostname=";
 
     /// <summary>Whether the members must accept peers with any host name, because an existing etcd cluster is still
-    /// being adopted (taken over while it runs) and the spec lists no allowed hosts. The operator cannot know which
-    /// certificates the members of that etcd cluster present.</summary>
+    /// being adopted and the spec lists no allowed hosts. The operator cannot know which certificates the members of
+    /// that etcd cluster present.</summary>
     public static bool AdmitsUnknownEtcds(ClusterLayout layout) =>
         layout.Spec.Bootstrap?.FromEtcd is not null && layout.Cluster.Status?.Adoption?.AdoptedAt is null &&
         ExtraHosts(layout).Count == 0;

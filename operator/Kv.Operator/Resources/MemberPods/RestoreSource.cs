@@ -32,8 +32,7 @@ public sealed record RestoreSource(string Url, StoreAccess Access, long BumpRevi
     /// snapshot is known to be unencrypted.</summary>
     public string? IdentitySecret { get; init; }
 
-    /// <summary>The moment to restore if the URL is the folder of an archive, which is the continuous backup of a
-    /// cluster's log; otherwise null.</summary>
+    /// <summary>The moment to restore if the URL is the folder of an archive; otherwise null.</summary>
     public ArchiveTarget? Archive { get; init; }
 
     /// <summary>The past time whose file versions are read from a versioned bucket, or null to read the bucket's

@@ -25,8 +25,8 @@ public static class VolumePreparation
     public static string UrlOf(StoreAccess access, string key) =>
         (access.Root ?? $"file://{SnapshotFolder}/") + Escape(key);
 
-    /// <summary>Returns the kv-node arguments that restore a member's data directory from a snapshot or an archive (the
-    /// continuous backup of a cluster's log).</summary>
+    /// <summary>Returns the kv-node arguments that restore a member's data directory from a snapshot or an archive.
+    /// </summary>
     public static List<string> RestoreArguments(ClusterLayout layout, string member, RestoreSource source)
     {
         // A URL that names a folder of snapshots makes kv-node look for the newest snapshot in it.
@@ -70,15 +70,13 @@ public static class VolumePreparation
         PlaceLog(pod);
     }
 
-    /// <summary>Adds the init container with which a standby becomes a serving cluster (a promotion). A standby has
-    /// replayed the continuous backup of a source cluster onto a volume, and the container turns that data into the
-    /// data directory of the first member. It needs no access to the backup.</summary>
+    /// <summary>Adds the init container that promotes a standby. The container turns the data on the standby's volume
+    /// into the data directory of the first member. It needs no access to the archive.</summary>
     /// <param name="recovery">The record of the standby's promotion.</param>
     public static void Promote(V1Pod pod, ClusterLayout layout, RecoveryRecord recovery)
     {
-        // A planned switchover has a seal: an entry in the source's log after which the source refused all writes, so
-        // the standby has every write. A forced promotion may lack writes, so it raises the revision and marks the
-        // history as compacted, which makes clients read their keys again.
+        // In a switchover the source is sealed, so the standby has every write. A forced promotion may lack writes, so
+        // it raises the revision and marks the history as compacted, which makes clients read their keys again.
         string[] modeFlags = recovery.Seal is { } seal
             ? [$"--seal={seal}"]
             : ["--force", $"--bump-revision={SnapshotSource.DefaultBump}", "--mark-compacted"];
@@ -174,10 +172,9 @@ public static class VolumePreparation
         container.Env = [.. container.Env!, .. RootLogin(layout), .. RevisionFloorVariables(newRevision)];
     }
 
-    /// <summary>Adds the init containers that copy a surviving member's data to a backup folder on its volume, before
-    /// the operator rebuilds a cluster that has lost its quorum (a recovery) by starting that member with
-    /// --force-new-cluster. The member also gets the lowest revision with which it may begin, if the recovery has
-    /// one.</summary>
+    /// <summary>Adds the init containers that copy a surviving member's data to a backup folder on its volume, before a
+    /// recovery rebuilds a cluster that has lost its quorum by starting that member with --force-new-cluster. The
+    /// member also gets the lowest revision with which it may begin, if the recovery has one.</summary>
     public static void Keep(V1Pod pod, RecoveryRecord recovery)
     {
         string number = recovery.Number.ToString(CultureInfo.InvariantCulture);

@@ -12,9 +12,9 @@ using Kv.Operator.Resources.Pods;
 namespace Kv.Operator.Resources.ToolPods;
 
 /// <summary>Builds the tool pods, which are the helper pods that run beside the members: the pods of all Jobs, the
-/// archiver (which backs up the cluster's log), the standby, and the trial pods that test whether a standby could be
-/// promoted. The kubectl plugin's Jobs instead copy the archiver's pod, and a tool that works on a member's volume
-/// copies that member's pod. All of these pods follow <see cref="ToolPodRules"/>.</summary>
+/// archiver, the standby, and the trial pods. The kubectl plugin's Jobs instead copy the archiver's pod, and a tool
+/// that works on a member's volume copies that member's pod. All of these pods follow <see cref="ToolPodRules"/>.
+/// </summary>
 /// <remarks>A tool pod runs the kv-node image on a node that could run a member, and meets the restricted Pod Security
 /// Standard.</remarks>
 internal static class ToolPod
@@ -83,9 +83,8 @@ internal static class ToolPod
         return pod;
     }
 
-    /// <summary>Returns a hash of the pod spec that every helper pod (any pod of the cluster that is not a member)
-    /// derives from the cluster's settings. A changed hash shows that an existing Job or pod was built from older
-    /// settings.</summary>
+    /// <summary>Returns a hash of the pod spec that every helper pod derives from the cluster's settings. A changed
+    /// hash shows that an existing Job or pod was built from older settings.</summary>
     public static string SettingsOf(ClusterLayout layout)
     {
         var template = new V1PodTemplateSpec { Spec = Pod(layout.Working, serviceAccount: null) };

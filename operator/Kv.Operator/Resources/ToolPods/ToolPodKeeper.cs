@@ -41,9 +41,8 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
             await client.DeleteAsync(pod, token);
     }
 
-    /// <summary>Keeps a long-running helper, such as the pod that continuously backs up a cluster's log, running.
-    /// Deletes the helper's dead and superfluous pods, and creates a pod with the wanted settings if there is none and
-    /// nothing stands in the way.</summary>
+    /// <summary>Keeps a long-running helper, such as the archiver, running. Deletes the helper's dead and superfluous
+    /// pods, and creates a pod with the wanted settings if there is none and nothing stands in the way.</summary>
     /// <param name="pods">The helper's pods, as <see cref="ListAsync"/> returns them.</param>
     /// <returns>The pod with the wanted settings, the working pod with earlier settings (the predecessor) that stays
     /// until the new pod works, and any problem.</returns>
@@ -90,9 +89,9 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
     private static bool IsRunning(V1Pod pod, WantedPod wanted) =>
         !string.IsNullOrEmpty(pod.Status.PodIP) && ProblemOf(pod, wanted) is null;
 
-    /// <summary>Creates a helper's pod with the wanted settings, after deleting the pod with earlier settings (the
-    /// predecessor) if that cannot run beside it. The creation is left to a later pass while an old pod still uses the
-    /// quota or the volume that the new pod needs.</summary>
+    /// <summary>Creates a helper's pod with the wanted settings, after deleting its predecessor if that cannot run
+    /// beside it. The creation is left to a later pass while an old pod still uses the quota or the volume that the new
+    /// pod needs.</summary>
     private async Task<KeptPod> ReplaceAsync(
         ClusterLayout layout, WantedPod wanted, V1Pod? predecessor, V1Pod[] pods, CancellationToken token)
     {

@@ -21,9 +21,8 @@ internal static class ToolPodRules
     /// <summary>With the value "true", this annotation keeps Karpenter from removing a pod's node.</summary>
     public const string DoNotDisrupt = "karpenter.sh/do-not-disrupt";
 
-    /// <summary>Gives a helper pod (any pod of the operator or the plugin that is not a member) the settings that all
-    /// such pods need: exclusion from Velero's backups, the user's annotations, and neither a service account token nor
-    /// variables for Services.</summary>
+    /// <summary>Gives a helper pod the settings that all such pods need: exclusion from Velero's backups, the user's
+    /// annotations, and neither a service account token nor variables for Services.</summary>
     /// <param name="pod">The JSON of a pod, or of a Job's pod template.</param>
     /// <param name="userAnnotations">The annotations from spec.podMetadata. The annotations of a running pod cannot be
     /// used instead, because a sidecar injector annotates the pods that it has handled, and would skip a new pod that

@@ -3,11 +3,11 @@ using Kv.Operator.Clusters.Planning.Context;
 
 namespace Kv.Operator.Sites.Planning;
 
-/// <summary>The rules that end the promotion of a standby to a serving cluster. The promoted cluster's first member
-/// starts under the promotion seal, which refuses all writes. After a switchover, no write is therefore acknowledged
-/// while only one volume would hold it. And after any promotion, the new archive begins before the first write, so that
-/// no moment lies between two archives. The status need not record that seal, because the seal is stored in the data
-/// and its ID is derived from the cluster's ID.</summary>
+/// <summary>The rules that end the promotion of a standby. The promoted cluster's first member starts under the
+/// promotion seal, which refuses all writes. After a switchover, no write is therefore acknowledged while only one
+/// volume would hold it. And after any promotion, the new archive begins before the first write, so that no moment lies
+/// between two archives. The status need not record that seal, because the seal is stored in the data and its ID is
+/// derived from the cluster's ID.</summary>
 public static class PromotionRules
 {
     public static bool HasPromotionSeal(PlanContext context) =>

@@ -4,17 +4,17 @@ using Kv.Operator.Clusters.Planning.Context;
 namespace Kv.Operator.Sites.Planning;
 
 /// <summary>The rules that take a source cluster out of service once a promoted standby has replaced it. The source is
-/// sealed against writes, its archiver adds the last writes to the log backup, and then the source hibernates. If the
-/// spec asks for it, the source then becomes a standby itself. No volume is deleted.</summary>
+/// sealed against writes, its archiver adds the last writes to the archive, and then the source hibernates. If the spec
+/// asks for it, the source then becomes a standby itself. No volume is deleted.</summary>
 public static class SourceRules
 {
     /// <summary>How long a source cluster that its standby has replaced waits for its archiver to add the last writes
-    /// to the log backup. The wait is limited because the source answers reads with outdated data until its members
-    /// stop.</summary>
+    /// to the archive. The wait is limited because the source answers reads with outdated data until its members stop.
+    /// </summary>
     private static readonly TimeSpan LastWritesMax = TimeSpan.FromMinutes(2);
 
-    /// <summary>Returns the action that turns a cluster into a standby, which replays the log backup of a cluster at
-    /// another site. The result is null unless the spec asks for that and the cluster's members have stopped.</summary>
+    /// <summary>Returns the action that turns a cluster into a standby. The result is null unless the spec asks for
+    /// that and the cluster's members have stopped.</summary>
     public static ClusterAction? BecomeStandby(PlanContext context) =>
         context is { Desired.BecomesStandby: true, Observed.Record.Hibernation.Step: HibernationStep.Asleep }
             ? new ClusterAction.BecomeStandby(
@@ -22,7 +22,7 @@ public static class SourceRules
             : null;
 
     /// <summary>Reports that the cluster is blocked because a standby at another site has replaced it, or because it is
-    /// sealed (refuses all writes) so that such a standby can take over. Returns null if neither is the case.</summary>
+    /// sealed so that such a standby can take over. Returns null if neither is the case.</summary>
     public static ClusterAction? Report(PlanContext context)
     {
         // In the pass in which the cluster becomes a standby, the notice and the seal are already those of its past.
@@ -39,8 +39,8 @@ public static class SourceRules
     }
 
     /// <summary>Keeps a source cluster that its standby has replaced running until its archiver has added the last
-    /// writes to the archive (the log backup). If the standby was promoted by force, only the source has those writes,
-    /// and in the archive a person can read them without starting a member.</summary>
+    /// writes to the archive. If the standby was promoted by force, only the source has those writes, and in the
+    /// archive a person can read them without starting a member.</summary>
     /// <returns>An action that waits; null if this rule does not keep the members from stopping.</returns>
     internal static ClusterAction? AwaitLastWrites(PlanContext context)
     {

@@ -11,16 +11,14 @@ using Kv.Operator.Sites.Standbys;
 
 namespace Kv.Operator.Sites.Promotions;
 
-/// <summary>Runs the Jobs that test in advance whether a standby, once promoted to a serving cluster, could write to
-/// its buckets. Such a cluster must write its own archive (the continuous backup of its log). It must also write a
-/// notice into the archive of the source cluster that it followed, to tell that cluster that it is replaced. Each Job
-/// is repeated when its settings or credentials change, and for each promotion.</summary>
+/// <summary>Runs the Jobs that test in advance whether a standby, once promoted, could write to its buckets. A promoted
+/// standby must write its own archive, and also the source notice in its source's archive. Each Job is repeated when
+/// its settings or credentials change, and for each promotion.</summary>
 internal sealed class BucketTrials(IKubernetesClient client, TimeProvider clock)
 {
     private readonly FolderJobs _jobs = new(client, clock);
 
-    /// <summary>Tests with a Job whether a standby, once promoted, could write its own archive, which is the continuous
-    /// backup of its log.</summary>
+    /// <summary>Tests with a Job whether a standby, once promoted, could write its own archive.</summary>
     /// <param name="standby">The standby's pod, on which a passed test is recorded.</param>
     /// <returns>A message that says why the cluster could not write its own archive, or that the test is still running.
     /// Null if the test has passed, or if the cluster has no archive.</returns>
@@ -54,8 +52,8 @@ internal sealed class BucketTrials(IKubernetesClient client, TimeProvider clock)
         return null;
     }
 
-    /// <summary>Tests with a Job whether a standby, once promoted, could write the notice that tells its source cluster
-    /// to stop. The notice is a file in the source's archive (its log backup).</summary>
+    /// <summary>Tests with a Job whether a standby, once promoted, could write the source notice into its source's
+    /// archive.</summary>
     /// <returns>A message that says why a notice in the source's archive would not stop the source after a promotion,
     /// or that the test is still running. Null if the test has passed.</returns>
     public async Task<string?> TryNoticeAsync(ClusterLayout layout, ReportingStandby standby, CancellationToken token)
@@ -64,9 +62,8 @@ internal sealed class BucketTrials(IKubernetesClient client, TimeProvider clock)
         BackupFolder folder = SourceNotice.FolderOf(layout);
         DestinationState state = await DestinationState.ReadAsync(client, folder, token);
 
-        // The day is part of the hash, so that the test is repeated daily. A forced promotion of the standby, which
-        // does not wait for the source cluster, comes without warning, and a bucket's policy can change without the
-        // operator seeing it.
+        // The day is part of the hash, so that the test is repeated daily. A forced promotion of the standby comes
+        // without warning, and a bucket's policy can change without the operator seeing it.
         string?[] inputs =
         [
             state.AccessHash, standby.Pod.Uid(), layout.Cluster.Status.Standby?.RestoreUid,

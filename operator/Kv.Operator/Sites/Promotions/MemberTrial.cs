@@ -27,9 +27,9 @@ internal sealed class MemberTrial(IKubernetesClient client, TimeProvider clock)
 
     private readonly ToolPodKeeper _pods = new(client, clock);
 
-    /// <summary>Advances the trial that checks whether a standby site could start all its members once it is promoted
-    /// to a serving cluster. The trial creates a stand-in pod for each further member, and deletes those pods once all
-    /// have come far enough.</summary>
+    /// <summary>Advances the trial that checks whether a standby could start all its members once it is promoted. The
+    /// trial creates a stand-in pod for each further member, and deletes those pods once all have come far enough.
+    /// </summary>
     /// <returns>A message that names a trial pod which has not started, with the cause if that is known. Null if the
     /// trial has passed, or if no trial is needed.</returns>
     public async Task<string?> RunAsync(

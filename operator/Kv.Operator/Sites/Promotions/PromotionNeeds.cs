@@ -15,13 +15,12 @@ using Kv.Operator.Sites.Standbys;
 
 namespace Kv.Operator.Sites.Promotions;
 
-/// <summary>Checks whether a standby has everything that it needs to be promoted to a serving cluster. The result
-/// becomes the condition Promotable.</summary>
+/// <summary>Checks whether a standby has everything that it needs to be promoted. The result becomes the condition
+/// Promotable.</summary>
 internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider clock)
 {
-    /// <summary>Assesses whether a standby (a cluster that replays the log backup of a source cluster at another site)
-    /// could be promoted to a serving cluster, for the condition Promotable. This also starts or follows the pods and
-    /// Jobs that test the standby's site.</summary>
+    /// <summary>Assesses whether a standby could be promoted, for the condition Promotable. This also starts or follows
+    /// the pods and Jobs that test the standby's site.</summary>
     /// <param name="standby">The standby's pod with its report; null if no pod has answered in this pass.</param>
     public async Task<Assessment> CheckAsync(
         ClusterLayout layout, PlanContext view, ReportingStandby? standby, CancellationToken token)
@@ -46,8 +45,7 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
             problems.Add(Assessment.Problem("UsersMissing", differences));
 
         // The problems of the trial pods and Jobs are added last, because the first problem supplies the condition's
-        // reason. A switchover (a planned promotion of the standby) waits for an unfinished trial, but only if nothing
-        // else is missing.
+        // reason. A switchover waits for an unfinished trial, but only if nothing else is missing.
         string? memberProblem = await new MemberTrial(client, clock).RunAsync(layout, view, standby, token);
         if (memberProblem is not null)
             problems.Add(Assessment.Problem(PromotionSteps.MemberUntried, memberProblem));
@@ -66,10 +64,9 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
         return Assessment.True(reason, string.Join(' ', warnings.Prepend(PromotionSteps.CanBePromoted)));
     }
 
-    /// <summary>Returns the obstacles to promoting a standby site to a serving cluster that need no request to find:
-    /// missing or damaged data, a blocked or hibernated cluster, too little space, or backups that would lose their
-    /// encryption.</summary>
-    /// <param name="data">The report of the pod that replays the other site's log backup.</param>
+    /// <summary>Returns the obstacles to promoting a standby that need no request to find: missing or damaged data, a
+    /// blocked or hibernated cluster, too little space, or backups that would lose their encryption.</summary>
+    /// <param name="data">The report of the standby's pod.</param>
     private static IEnumerable<Assessment> ProblemsInReport(ClusterLayout layout, PlanContext view, StandbyStatus data)
     {
         if (SourceFates.FindOutdatedData(data) is { } outdated)
@@ -136,7 +133,7 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
     }
 
     /// <summary>Returns the warnings that a person should read before promoting a standby. These do not prevent the
-    /// promotion, because earlier releases allowed a planned promotion (a switchover) in the same situations.</summary>
+    /// promotion, because earlier releases allowed a switchover in the same situations.</summary>
     private async Task<List<string>> WarningsAsync(
         ClusterLayout layout, ReportingStandby standby, V1KvUser[] users, CancellationToken token)
     {
@@ -171,9 +168,8 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
         return warnings;
     }
 
-    /// <summary>Returns a warning if the standby, once promoted, would have no archive (no continuous backup of its
-    /// log), would send snapshots to the source cluster's bucket, or would lack the key to its own archive; otherwise
-    /// null.</summary>
+    /// <summary>Returns a warning if the standby, once promoted, would have no archive, would send snapshots to the
+    /// source cluster's bucket, or would lack the key to its own archive; otherwise null.</summary>
     private async Task<string?> FindBackupGapAsync(ClusterLayout layout, CancellationToken token)
     {
         if (layout.ArchiveDestination is not { } archive)

@@ -14,23 +14,22 @@ using Kv.Operator.Sites.Standbys;
 namespace Kv.Operator.Sites.Promotions;
 
 /// <summary>Builds the Jobs that write the source notice, and interprets their results. The notice is a file in a
-/// source cluster's archive (the continuous backup of its log) which says that a promoted standby has replaced that
-/// cluster, and names that successor. The notice is signed with the archive's private key, so that write access to the
-/// bucket alone is not enough to stop a cluster.</summary>
+/// source cluster's archive which says that a promoted standby has replaced that cluster, and names that successor. The
+/// notice is signed with the archive's private key, so that write access to the bucket alone is not enough to stop a
+/// cluster.</summary>
 internal static class SourceNotice
 {
     private static readonly TimeSpan BetweenAttempts = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan QuickRetriesFor = TimeSpan.FromDays(3);
 
-    /// <summary>The time limit of the Job that tells a source cluster, by a file in its log backup, that a standby has
-    /// replaced it. The limit is long because the Job lists the whole backup, which can have millions of files. The
-    /// limit does not delay a retry, because the Job fails by itself if the bucket does not answer.</summary>
+    /// <summary>The time limit of the Job that writes the source notice. The limit is long because the Job lists the
+    /// whole archive, which can have millions of files. The limit does not delay a retry, because the Job fails by
+    /// itself if the bucket does not answer.</summary>
     private static readonly TimeSpan RunMax = TimeSpan.FromHours(1);
 
-    /// <summary>Returns the backup folder whose credentials a promoted standby uses to write the notice "you are
-    /// replaced" for its source cluster. If the promoted cluster's own archive (its log backup) is in the same store as
-    /// the source's, the Job uses that archive's credentials, because they can write. The credentials in spec.standby
-    /// may only allow reading.</summary>
+    /// <summary>Returns the backup folder whose credentials a promoted standby uses to write the source notice. If the
+    /// promoted cluster's own archive is in the same store as the source's, the Job uses that archive's credentials,
+    /// because they can write. The credentials in spec.standby may only allow reading.</summary>
     public static BackupFolder FolderOf(ClusterLayout layout)
     {
         var source = StoreAccess.Of(layout.Spec.Standby!.Destination);
@@ -58,9 +57,8 @@ internal static class SourceNotice
     public static V1Job BuildTrial(ClusterLayout layout, string name, string? sourceId) =>
         Build(layout, name, [$"--cluster-id={sourceId}", "--dry-run"]);
 
-    /// <summary>Turns the outcome of the Job that writes the notice "you are replaced" into the assessment for the
-    /// condition SourceNotified. A promoted standby site writes that notice into the log backup of its source, the
-    /// cluster that it has followed.</summary>
+    /// <summary>Turns the outcome of the Job that writes the source notice into the assessment for the condition
+    /// SourceNotified.</summary>
     /// <param name="before">The earlier attempts, if any. Their last failure stays visible while the next attempt runs.
     /// </param>
     public static Assessment Assess(FolderOutcome outcome, string? sourceId, StoredNoticeAttempts? before)
@@ -105,8 +103,8 @@ internal static class SourceNotice
         return promotion?.ExitCode == 0 ? JobResult.Parse<StandbyStatus>(promotion.Message)?.Revision : null;
     }
 
-    /// <summary>Builds a Job that writes the notice "you are replaced" into the log backup of the cluster that a
-    /// standby site has followed. The Job gets the backup's private key, with which it signs the notice.</summary>
+    /// <summary>Builds a Job that writes the source notice. The Job gets the private key of the source's archive, with
+    /// which it signs the notice.</summary>
     private static V1Job Build(ClusterLayout layout, string name, string[] flags)
     {
         V1Job job = FolderOf(layout).Job(name, ["archive", "mark-replaced", StandbyPod.FromFlag(layout), .. flags]);

@@ -5,9 +5,8 @@ using Kv.Operator.Clusters.Status;
 
 namespace Kv.Operator.Sites.Promotions;
 
-/// <summary>The earlier attempts of a promoted standby to tell the source cluster, by a file in that cluster's log
-/// backup, that it is replaced. The condition SourceNotified is the only place where the status stores those attempts,
-/// and this type translates the condition.</summary>
+/// <summary>The earlier attempts of a promoted standby to write the source notice. The condition SourceNotified is the
+/// only place where the status stores those attempts, and this type translates the condition.</summary>
 /// <param name="Failure">The problem of the last attempt; null if no attempt has failed.</param>
 /// <param name="Since">When the attempts began to fail, or when the first attempt began if none has failed.</param>
 internal sealed record StoredNoticeAttempts(Assessment? Failure, DateTime? Since)

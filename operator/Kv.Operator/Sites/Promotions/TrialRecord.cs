@@ -5,8 +5,8 @@ using Kv.Operator.Api;
 namespace Kv.Operator.Sites.Promotions;
 
 /// <summary>Records in an annotation of the standby's pod that a trial has passed. A trial is a pod or Job that tests
-/// in advance something that the standby needs to be promoted to a serving cluster. If the annotation is lost, the
-/// trial runs again.</summary>
+/// in advance something that the standby needs to be promoted. If the annotation is lost, the trial runs again.
+/// </summary>
 /// <param name="Trial">The name of the trial, which becomes the last part of the annotation's key.</param>
 /// <param name="Hash">A hash of everything that the trial's result depends on. A recorded pass counts only while this
 /// hash stays the same.</param>

@@ -13,8 +13,8 @@ internal static class UserDifferences
     private const int NamedMax = 5;
 
     /// <summary>Compares the KvUsers at a standby's site with the users in the data that the standby has replayed from
-    /// its source, the cluster at the other site. A promotion of the standby would make the local KvUsers apply, so a
-    /// difference would change which clients have access.</summary>
+    /// its source. A promotion of the standby would make the local KvUsers apply, so a difference would change which
+    /// clients have access.</summary>
     /// <param name="source">The standby's report, which describes the users in the source cluster's data.</param>
     /// <param name="users">The KvUsers at the standby's site.</param>
     /// <returns>A message that describes how the KvUsers of the two sites differ; null if no difference is

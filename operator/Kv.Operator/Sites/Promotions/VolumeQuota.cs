@@ -6,15 +6,15 @@ using Kv.Operator.Clusters.Configuration;
 namespace Kv.Operator.Sites.Promotions;
 
 /// <summary>Checks whether the namespace's ResourceQuotas have room for the volumes of the members that join after a
-/// standby is promoted to a serving cluster. The need is calculated instead of tested with real claims, because a
-/// storage class may keep every disk that it has provisioned.</summary>
+/// standby is promoted. The need is calculated instead of tested with real claims, because a storage class may keep
+/// every disk that it has provisioned.</summary>
 internal static class VolumeQuota
 {
     private const string Bytes = "requests.storage";
     private const string Claims = "persistentvolumeclaims";
 
     /// <summary>Checks whether the namespace's ResourceQuotas have room for the volumes of the members that join once a
-    /// standby site is promoted to a serving cluster.</summary>
+    /// standby is promoted.</summary>
     /// <param name="storageClass">The storage class of the standby's own claim, which is assumed for the other members
     /// too.</param>
     /// <returns>A message that names a quota which is too small. Null if all the volumes fit, or if the operator may

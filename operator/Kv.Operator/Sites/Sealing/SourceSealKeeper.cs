@@ -8,13 +8,14 @@ using Kv.Operator.Members;
 
 namespace Kv.Operator.Sites.Sealing;
 
-/// <summary>Seals a source cluster against writes so that its standby can take over, and lifts the seal when the
-/// cluster is given the seal's key. The seal is stored in the members' data, so neither removing an annotation nor
-/// losing the status lifts it. Each step is saved in the status before the members are asked to carry it out.</summary>
+/// <summary>Sets and lifts a source cluster's seal, which makes the cluster refuse all writes so that its standby can
+/// take over. The seal is lifted when the cluster is given the seal's key. The seal is stored in the members' data, so
+/// neither removing an annotation nor losing the status lifts it. Each step is saved in the status before the members
+/// are asked to carry it out.</summary>
 internal sealed class SourceSealKeeper(IKubernetesClient client, IMemberClient calls, ISnapshotEvents events)
 {
-    /// <summary>Saves the next step in setting or lifting the cluster's seal (its block on all writes) in the status,
-    /// and asks a member to carry that step out.</summary>
+    /// <summary>Saves the next step in setting or lifting the cluster's seal in the status, and asks a member to carry
+    /// that step out.</summary>
     /// <param name="voter">The member to call; null if no member serves, in which case the next step is only
     /// saved.</param>
     public async Task KeepAsync(V1KvCluster cluster, PlanContext view, MemberEndpoint? voter, CancellationToken token)
@@ -44,8 +45,8 @@ internal sealed class SourceSealKeeper(IKubernetesClient client, IMemberClient c
         await SaveAsync(cluster, status, token);
     }
 
-    /// <summary>Saves the state of the cluster's seal (its block on all writes) in status.seal, and returns the saved
-    /// cluster. An event is published if the seal or its step is new.</summary>
+    /// <summary>Saves the state of the cluster's seal in status.seal, and returns the saved cluster. An event is
+    /// published if the seal or its step is new.</summary>
     private async Task<V1KvCluster> SaveAsync(V1KvCluster cluster, KvSealStatus status, CancellationToken token)
     {
         V1KvCluster saved = await StatusWriter.SaveAsync(client, cluster, next => next.Status.Seal = status, token);

@@ -6,15 +6,14 @@ using Kv.Operator.Sites.Planning;
 
 namespace Kv.Operator.Sites.Sealing;
 
-/// <summary>Decides the next step in setting or lifting the seal that makes a source cluster refuse all writes.
-/// <see cref="SourceSealKeeper"/> saves that step in the status, and then carries it out.</summary>
+/// <summary>Decides the next step in setting or lifting a source cluster's seal. <see cref="SourceSealKeeper"/> saves
+/// that step in the status, and then carries it out.</summary>
 internal static class SourceSealRules
 {
     private const int CalledOffMax = 32;
 
-    /// <summary>Whether the cluster's seal (the block on all writes that lets a standby site take over) needs
-    /// attention: it is being set or lifted, its status must change, or the leader has a seal that was called
-    /// off.</summary>
+    /// <summary>Whether the cluster's seal needs attention: it is being set or lifted, its status must change, or the
+    /// leader has a seal that was called off.</summary>
     public static bool HasWork(V1KvCluster cluster, PlanContext view)
     {
         if (!view.HasFormed)
@@ -23,24 +22,22 @@ internal static class SourceSealRules
         return isUnderWay || Decide(cluster, view) is not null || CalledOffOnLeader(cluster, view) is not null;
     }
 
-    /// <summary>Returns the ID of a seal (a block on all writes) that the leader has although the seal was called off;
-    /// otherwise null. This can happen because a call to set the seal may take effect late, after the call has timed
-    /// out.</summary>
+    /// <summary>Returns the ID of a seal that the leader has although the seal was called off; otherwise null. This can
+    /// happen because a call to set the seal may take effect late, after the call has timed out.</summary>
     public static string? CalledOffOnLeader(V1KvCluster cluster, PlanContext view) =>
         cluster.Status.Seal?.CalledOff?.FirstOrDefault(id => id == SourceSealOnLeader(view));
 
-    /// <summary>Decides the next step in setting or lifting the seal that makes the cluster refuse all writes, so that
-    /// a standby at another site can take over. Annotations ask for a seal and for lifting it. A cluster also seals
-    /// itself when it finds a notice that a standby has already replaced it.</summary>
+    /// <summary>Decides the next step in setting or lifting the cluster's seal. Annotations ask for a seal and for
+    /// lifting it. A cluster also seals itself when it finds a source notice, because a standby has then already
+    /// replaced it.</summary>
     /// <returns>The new value of status.seal; null if status.seal needs no change.</returns>
     public static KvSealStatus? Decide(V1KvCluster cluster, PlanContext view)
     {
         KvSealStatus seal = cluster.Status.Seal ?? new KvSealStatus();
         bool isActive = seal.Step is SealStep.Sealing or SealStep.Sealed;
 
-        // An operator of release 10.4.0 records a promotion seal (which holds a newly promoted standby's writes) in the
-        // status as if it were a source seal (which stops a cluster for its standby). That entry is dropped here,
-        // because the promotion seal would otherwise be set again after it is lifted.
+        // An operator of release 10.4.0 records a promotion seal in the status as if it were a source seal. That entry
+        // is dropped here, because the promotion seal would otherwise be set again after it is lifted.
         if (isActive && seal.Id == Seals.OfPromotion(view.Observed.Record.ClusterId))
             return new KvSealStatus { CalledOff = seal.CalledOff };
 
@@ -100,8 +97,8 @@ internal static class SourceSealRules
     private static KvSealStatus Begin(KvSealStatus before, string? id) =>
         new() { Id = id, Step = SealStep.Sealing, CalledOff = before.CalledOff };
 
-    /// <summary>Returns the status.seal that begins to lift a seal (a block on all writes). The seal's ID joins the
-    /// list of seals that were called off, so that an old request cannot set it again.</summary>
+    /// <summary>Returns the status.seal that begins to lift a seal. The seal's ID joins the list of seals that were
+    /// called off, so that an old request cannot set it again.</summary>
     /// <param name="overruled">The ID of a further seal that must not be set from now on; null if there is
     /// none.</param>
     private static KvSealStatus Lift(KvSealStatus before, string id, string? overruled) => new()
@@ -111,9 +108,8 @@ internal static class SourceSealRules
         CalledOff = [.. (before.CalledOff ?? []).Union([overruled ?? id, id]).TakeLast(CalledOffMax)],
     };
 
-    /// <summary>Returns the seal (the block on all writes) that the leader reports; null if that is not known, or if it
-    /// is the promotion seal, under which a newly promoted standby starts. <see cref="PromotionRules"/> lift the
-    /// promotion seal, which must never be recorded as a source seal.</summary>
+    /// <summary>Returns the seal that the leader reports; null if that is not known, or if it is the promotion seal.
+    /// <see cref="PromotionRules"/> lift the promotion seal, which must never be recorded as a source seal.</summary>
     private static string? SourceSealOnLeader(PlanContext view) =>
         PromotionRules.HasPromotionSeal(view) ? null : view.LeaderAnswer?.Seal;
 

@@ -8,7 +8,7 @@ namespace Kv.Operator.Sites.Standbys;
 internal static class SourceFates
 {
     /// <summary>Returns the reason and the message for the condition Following, or null if the source goes on with the
-    /// timeline (the unbroken log) that the standby replays, or is only silent.</summary>
+    /// timeline that the standby replays, or is only silent.</summary>
     public static Assessment? Assess(StandbyStatus report)
     {
         string source = $"The source {report.ClusterId}";

@@ -16,16 +16,15 @@ using Kv.Operator.Resources.ToolPods;
 
 namespace Kv.Operator.Sites.Standbys;
 
-/// <summary>Creates and maintains a standby's volume, and the pod that replays the source cluster's archive (the
-/// continuous backup of its log) onto that volume. This class never deletes a volume; only <see cref="StandbyMover"/>
-/// does.</summary>
+/// <summary>Creates and maintains a standby's volume, and the pod that replays the source cluster's archive onto that
+/// volume. This class never deletes a volume; only <see cref="StandbyMover"/> does.</summary>
 internal sealed class StandbyKeeper(IKubernetesClient client, TimeProvider clock)
 {
     private readonly ToolPodKeeper _pods = new(client, clock);
 
-    /// <summary>Creates the claim for a standby's volume. The claim is annotated as fenced (taken out of use), so that
-    /// no rule starts a member on it. The claim is also annotated as holding data, which keeps an operator before
-    /// 10.4.0 from forming an empty cluster beside it.</summary>
+    /// <summary>Creates the claim for a standby's volume. The claim is annotated as fenced, so that no rule starts a
+    /// member on it. The claim is also annotated as holding data, which keeps an operator before 10.4.0 from forming an
+    /// empty cluster beside it.</summary>
     public Task CreateVolumeAsync(ClusterLayout layout, PlanContext view, CancellationToken cancellationToken)
     {
         V1PersistentVolumeClaim claim =
@@ -37,9 +36,8 @@ internal sealed class StandbyKeeper(IKubernetesClient client, TimeProvider clock
         return client.CreateAsync(claim, OwnWrites.Real, cancellationToken);
     }
 
-    /// <summary>Creates the standby's pod, which replays the log backup of a cluster at another site, on the volume of
-    /// <paramref name="member"/>, or replaces the pod if it is outdated. The result has the pod, and any problem that
-    /// keeps the wanted pod from running.</summary>
+    /// <summary>Creates the standby's pod on the volume of <paramref name="member"/>, or replaces the pod if it is
+    /// outdated. The result has the pod, and any problem that keeps the wanted pod from running.</summary>
     public async Task<KeptPod> KeepAsync(ClusterLayout layout, string member, CancellationToken token)
     {
         V1Pod[] pods = await _pods.ListAsync(layout, StandbyPod.LabelOf(layout), token);

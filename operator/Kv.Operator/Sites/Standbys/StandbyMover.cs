@@ -22,9 +22,8 @@ internal sealed class StandbyMover(IKubernetesClient client, ISnapshotEvents eve
 {
     private const string EventReason = "MoveStandby";
 
-    /// <summary>Decides whether a standby (a cluster that replays the log backup of a cluster at another site) needs a
-    /// new volume because its node is down, or can delete one of its volumes. For that, the method finds out which
-    /// volumes can be reached and how much of the log each has.</summary>
+    /// <summary>Decides whether a standby needs a new volume because its node is down, or can delete one of its
+    /// volumes. For that, the method finds out which volumes can be reached and how much of the log each has.</summary>
     /// <param name="standby">The standby's pod with its report; null if no pod has answered in this pass.</param>
     public async Task<VolumeStep> DecideAsync(
         ClusterLayout layout, PlanContext view, ReportingStandby? standby, CancellationToken token)
@@ -96,9 +95,9 @@ internal sealed class StandbyMover(IKubernetesClient client, ISnapshotEvents eve
     }
 
     /// <summary>Gives the standby a new volume, in two passes, because the status must stop describing the old volume
-    /// before the new volume exists. The first pass only copies the old volume's position (how far the source cluster's
-    /// log was replayed onto it) from the status to an annotation of its claim, and the caller then clears that
-    /// position in the status. The second pass creates the new claim.</summary>
+    /// before the new volume exists. The first pass only copies the old volume's position from the status to an
+    /// annotation of its claim, and the caller then clears that position in the status. The second pass creates the new
+    /// claim.</summary>
     private async Task AddAsync(ClusterLayout layout, PlanContext view, ObservedVolume old, CancellationToken token)
     {
         if (layout.Cluster.Status.Standby is { Revision: not null } known)

@@ -8,9 +8,9 @@ using Kv.Operator.Resources.ToolPods;
 
 namespace Kv.Operator.Sites.Standbys;
 
-/// <summary>Builds the standby's pod, which replays the source cluster's archive (the continuous backup of its log).
-/// The pod has the image, the resources and the volumes of the member that starts first when the standby is promoted,
-/// so a running pod proves that this member can be scheduled.</summary>
+/// <summary>Builds the standby's pod, which replays the source cluster's archive. The pod has the image, the resources
+/// and the volumes of the member that starts first when the standby is promoted, so a running pod proves that this
+/// member can be scheduled.</summary>
 public static class StandbyPod
 {
     /// <summary>The key of the label that identifies a standby's pod. The label's value is the cluster's
@@ -23,9 +23,8 @@ public static class StandbyPod
 
     public const string Container = "standby";
 
-    /// <summary>Builds the standby's pod, which continuously replays the log backup of a cluster at another site onto a
-    /// volume. The pod has the image and the resources of the member that will start on that volume if the standby is
-    /// promoted to a serving cluster.</summary>
+    /// <summary>Builds the standby's pod. The pod has the image and the resources of the member that will start on the
+    /// standby's volume if the standby is promoted.</summary>
     /// <param name="member">The name of the future member whose volume the pod fills.</param>
     /// <param name="secrets">A fingerprint of the Secrets that the pod uses. The pod reads them only at its start, so
     /// it must be replaced when the fingerprint changes.</param>
@@ -60,8 +59,7 @@ public static class StandbyPod
 
     internal static ToolLabel LabelOf(ClusterLayout layout) => new(Label, layout.Name);
 
-    /// <summary>Returns the name of the Secret with the private key that decrypts the archive (the log backup) of the
-    /// cluster that the standby follows.</summary>
+    /// <summary>Returns the name of the Secret with the private key that decrypts the source's archive.</summary>
     internal static string IdentityOf(ClusterLayout layout) =>
         layout.Spec.Standby!.IdentitySecret ?? layout.IdentitySecret;
 

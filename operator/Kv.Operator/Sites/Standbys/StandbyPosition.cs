@@ -2,15 +2,14 @@ using System.Globalization;
 
 namespace Kv.Operator.Sites.Standbys;
 
-/// <summary>Says how far the source cluster's archive (the continuous backup of its log) has been replayed onto a
-/// standby's volume. When the standby moves to a new volume, the old volume's position is saved in an annotation of its
-/// claim, in the form <c>CLUSTER-ID/TIMELINE/REVISION</c>.</summary>
+/// <summary>Says how far the source cluster's archive has been replayed onto a standby's volume. When the standby moves
+/// to a new volume, the old volume's position is saved in an annotation of its claim, in the form
+/// <c>CLUSTER-ID/TIMELINE/REVISION</c>.</summary>
 /// <param name="Source">The ID of the cluster that wrote the archive.</param>
 /// <param name="Timeline">The number of the unbroken log within the archive that was replayed.</param>
 internal sealed record StandbyPosition(string Source, int Timeline, long Revision)
 {
-    /// <summary>Combines the parts that say how far a standby site has replayed the log of its source, the cluster at
-    /// the other site.</summary>
+    /// <summary>Combines the parts that say how far a standby has replayed its source's archive.</summary>
     /// <param name="source">The ID of the source cluster.</param>
     /// <param name="timeline">The number of the unbroken run of the log.</param>
     /// <returns>A standby's position in its source cluster's log; null if any of the three parts is missing, as for a
@@ -37,8 +36,7 @@ internal sealed record StandbyPosition(string Source, int Timeline, long Revisio
     }
 
     /// <summary>Whether a volume at this position has every write that a volume at the other position has. The result
-    /// is false if the source clusters or the timelines (the unbroken logs within a backup) differ, because their
-    /// revisions cannot be compared.</summary>
+    /// is false if the source clusters or the timelines differ, because their revisions cannot be compared.</summary>
     public bool Covers(StandbyPosition other) =>
         (Source, Timeline) == (other.Source, other.Timeline) && Revision >= other.Revision;
 

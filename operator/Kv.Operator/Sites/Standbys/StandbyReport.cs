@@ -58,7 +58,7 @@ internal static class StandbyReport
     }
 
     /// <summary>Returns the message of the condition Following, which tells the user how well a standby keeps up with
-    /// the log backup of its source, the cluster at the other site.</summary>
+    /// its source's archive.</summary>
     private static string Describe(ClusterLayout layout, StandbyStatus report) => report.State switch
     {
         StandbyState.Starting =>

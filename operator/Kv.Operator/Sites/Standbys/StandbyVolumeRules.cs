@@ -50,9 +50,9 @@ internal sealed record StandbyVolumes(int Earlier)
 }
 
 /// <summary>Decides when a standby leaves a node that has died, and which of its volumes is deleted afterwards. The old
-/// volume may have the only copy of the data, because the archive (the log backup) from which the standby was filled
-/// may be lost too, or belong to another cluster by now. So the old volume is kept until the new volume has caught up,
-/// and is used again if its node returns first.</summary>
+/// volume may have the only copy of the data, because the archive from which the standby was filled may be lost too, or
+/// belong to another cluster by now. So the old volume is kept until the new volume has caught up, and is used again if
+/// its node returns first.</summary>
 internal static class StandbyVolumeRules
 {
     private const int EarlierMax = 2;

@@ -56,8 +56,7 @@ public static class SnapshotNames
     public static string DeleteJobOf(V1KvSnapshot snapshot) => JobOf(snapshot, "delete");
 
     /// <summary>Returns the name of the next Job that checks a restored KvSnapshot's existing file. The "find" Job runs
-    /// while the file's owner (the UID of the KvSnapshot that wrote it) is unknown, and the "verify" Job
-    /// afterwards.</summary>
+    /// while the file's owner is unknown, and the "verify" Job afterwards.</summary>
     public static string CheckJobOf(V1KvSnapshot snapshot) =>
         JobOf(snapshot, snapshot.Status?.Owner is null ? "find" : "verify");
 

@@ -56,8 +56,8 @@ public sealed class SnapshotStorage
         FolderKeyOf(newest.Destination, newest.Namespace ?? layout.Namespace, newest.Cluster ?? layout.Name);
 
     /// <summary>Returns the path, within the bucket or volume, of a cluster's snapshot folder.</summary>
-    /// <param name="moment">A point in a log archive to restore, which names the destination, and may name another
-    /// cluster and namespace than those of <paramref name="layout"/>.</param>
+    /// <param name="moment">A point in an archive to restore, which names the destination, and may name another cluster
+    /// and namespace than those of <paramref name="layout"/>.</param>
     public static string FolderKeyOf(ArchiveMoment moment, ClusterLayout layout) =>
         FolderKeyOf(moment.Destination, moment.Namespace ?? layout.Namespace, moment.Cluster ?? layout.Name);
 
@@ -66,8 +66,8 @@ public sealed class SnapshotStorage
     public static string ArchiveKeyOf(SnapshotDestination destination, string @namespace, string cluster) =>
         FolderKeyOf(destination, @namespace, cluster + ".archive");
 
-    /// <summary>The URL at which a Job or the archiver pod finds a cluster's archive, the continuous backup of its log.
-    /// The namespace and the cluster's name default to those of <paramref name="layout"/>.</summary>
+    /// <summary>The URL at which a Job or the archiver pod finds a cluster's archive. The namespace and the cluster's
+    /// name default to those of <paramref name="layout"/>.</summary>
     public static string ArchiveUrlOf(
         ClusterLayout layout, SnapshotDestination destination, string? @namespace = null, string? cluster = null)
     {

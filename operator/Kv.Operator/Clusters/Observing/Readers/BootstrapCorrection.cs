@@ -21,10 +21,10 @@ internal static class BootstrapCorrection
     ];
 
     /// <summary>Marks a new cluster's first pod as outdated if it is still trying to restore a backup that the spec no
-    /// longer names, so that the operator replaces the pod. The mark is an empty template hash (the hash of the pod's
-    /// settings). Any other pod is returned unchanged.</summary>
-    /// <param name="source">The snapshot or log archive that the spec names; null if it cannot be read. A pod whose
-    /// init container fails is then replaced too.</param>
+    /// longer names, so that the operator replaces the pod. The mark is an empty template hash. Any other pod is
+    /// returned unchanged.</summary>
+    /// <param name="source">The snapshot or archive that the spec names; null if it cannot be read. A pod whose init
+    /// container fails is then replaced too.</param>
     public static ObservedPod Apply(
         ObservedPod observed, IEnumerable<V1Pod> pods, ClusterLayout layout, RestoreSource? source)
     {

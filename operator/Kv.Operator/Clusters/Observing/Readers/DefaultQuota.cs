@@ -16,8 +16,8 @@ internal static class DefaultQuota
         if (layout.Spec.Storage.Quota is not null)
             return null;
 
-        // A retained claim is kept although no member uses it. The exception is the claim of a standby (a cluster that
-        // only replays another site's log), which is labeled as retained while it is in use.
+        // A retained claim is kept although no member uses it. The exception is the claim of a standby, which is
+        // labeled as retained while it is in use.
         bool IsInUse(ObservedVolume volume) => !volume.IsRetained || (volume.IsStandby && layout.IsStandby);
         ObservedVolume[] volumes = [.. observed.Volumes.Where(volume => volume.IsOurs && IsInUse(volume))];
         bool haveAllGrown = volumes.Length > 0 && volumes.All(volume => volume.CapacityBytes >= layout.VolumeBytes);

@@ -99,9 +99,8 @@ public static class DesiredStateReader
         MoveAfter = SecondsOf(spec.Repair?.MoveAfterSeconds) ?? defaults.MoveAfter,
     };
 
-    /// <summary>Returns the notice by which a standby at another site says that it has been promoted and replaces this
-    /// cluster. The pod that backs up this cluster's log finds the notice among the backups. Returns null if that pod
-    /// has seen no such notice, or if the cluster has no ID.</summary>
+    /// <summary>Returns the source notice that the archiver has found in this cluster's archive. Returns null if the
+    /// archiver has seen no such notice, or if the cluster has no ID.</summary>
     private static SeenSourceNotice? SourceNoticeOf(KvClusterStatus status)
     {
         if (status is not { ClusterId: not null, Archive: { Replaced: true } archive })
@@ -109,8 +108,8 @@ public static class DesiredStateReader
         return new SeenSourceNotice(ObservedStateReader.TimeOf(archive.ReplacedAt), archive.UntilRevision ?? 0);
     }
 
-    /// <summary>Adds the cluster's role in a pair of sites: whether it is a standby that follows another cluster, has a
-    /// ban on writes (a seal) so that its own standby can take over, or has been replaced by that standby.</summary>
+    /// <summary>Adds the cluster's role in a pair of sites: whether it is a standby, is sealed so that its own standby
+    /// can take over, or has been replaced by that standby.</summary>
     private static DesiredCluster AddSite(DesiredCluster desired, ClusterLayout layout)
     {
         KvClusterStatus status = layout.Cluster.Status ?? new KvClusterStatus();

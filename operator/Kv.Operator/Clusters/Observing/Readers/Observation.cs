@@ -12,7 +12,7 @@ public sealed record Observation(
     IReadOnlyList<MemberEndpoint> Endpoints,
     ObservedCluster Observed)
 {
-    /// <summary>The snapshot or log archive from which the cluster's first member is restored; null if the first member
+    /// <summary>The snapshot or archive from which the cluster's first member is restored; null if the first member
     /// restores nothing, or if that backup cannot be read.</summary>
     public RestoreSource? Snapshot { get; init; }
 

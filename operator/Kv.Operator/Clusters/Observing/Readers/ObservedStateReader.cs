@@ -158,9 +158,8 @@ public static class ObservedStateReader
     {
         bool Has(string annotation) => claim.GetAnnotation(annotation) is not null;
 
-        // A retained claim is kept although no member uses it. MarkedFor is the ID of the cluster whose data the volume
-        // holds. A fenced volume is one that no member may start from, and FencedBy is the number of the restore that
-        // fenced it. Voters lists the members that voted when the claim's KvCluster was deleted.
+        // FencedBy is the number of the restore that fenced the volume. Voters lists the members that voted when the
+        // claim's KvCluster was deleted.
         return volume with
         {
             IsRetained = claim.GetLabel(Names.Retained) == "true",

@@ -22,9 +22,8 @@ internal static class PodTemplates
     ];
 
     /// <summary>Returns all known pod templates, so that a member can return to earlier settings after a failed
-    /// rollout. A template is a set of settings for a member's pod, with the hash of that pod. The list has the
-    /// templates that the status stores, those of the existing pods, and as the last one the desired template. It is
-    /// empty if the spec is invalid or the cluster has not formed.</summary>
+    /// rollout. The list has the templates that the status stores, those of the existing pods, and as the last one the
+    /// desired template. It is empty if the spec is invalid or the cluster has not formed.</summary>
     public static IReadOnlyList<PodTemplate> Read(
         ClusterLayout layout, DesiredCluster desired, ObservedCluster observed, IReadOnlyList<V1Pod> pods)
     {

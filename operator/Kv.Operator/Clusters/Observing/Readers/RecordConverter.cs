@@ -33,9 +33,8 @@ public static class RecordConverter
         Members = [.. (status.Members ?? []).Select(Read)],
     };
 
-    /// <summary>Copies the record (the operator's decisions that it cannot observe again, such as the list of members
-    /// and the progress of a restore) into a KvCluster's status. The other fields of each member's entry stay as they
-    /// are.</summary>
+    /// <summary>Copies the record into a KvCluster's status. The other fields of each member's entry stay as they are.
+    /// </summary>
     public static void Write(ClusterRecord record, KvClusterStatus status)
     {
         status.ClusterId = OmitZeroId(record.ClusterId);
@@ -68,8 +67,7 @@ public static class RecordConverter
     public static DateTimeOffset? ToTime(DateTime? time) =>
         time is { } given ? new DateTimeOffset(DateTime.SpecifyKind(given, DateTimeKind.Utc)) : null;
 
-    /// <summary>Converts status.recovery, the progress of a restore that replaces the cluster's data, to the planner's
-    /// model. Returns null if no such restore is in progress.</summary>
+    /// <summary>Converts status.recovery to the planner's model. Returns null if no recovery is in progress.</summary>
     private static RecoveryRecord? Read(KvRecoveryStatus? line)
     {
         if (line?.Request is null)
@@ -90,8 +88,8 @@ public static class RecordConverter
     }
 
     /// <summary>Returns where a restore in progress takes its data from, such as a surviving member, a snapshot, or the
-    /// continuous backup of the log (the archive). Earlier operators did not store that in the status, so for their
-    /// restores it follows from the other fields.</summary>
+    /// archive. Earlier operators did not store that in the status, so for their restores it follows from the other
+    /// fields.</summary>
     private static RecoverySource SourceOf(KvRecoveryStatus line)
     {
         if (Enum.TryParse(line.Source, out RecoverySource source))
@@ -155,8 +153,8 @@ public static class RecordConverter
         EndedAt = last.EndedAt.UtcDateTime,
     };
 
-    /// <summary>Converts status.hibernation, the progress of stopping or waking all members on purpose, to the
-    /// planner's model. Returns null if that entry is missing or names an unknown step.</summary>
+    /// <summary>Converts status.hibernation to the planner's model. Returns null if that entry is missing or names an
+    /// unknown step.</summary>
     private static HibernationRecord? Read(KvHibernationStatus? line)
     {
         if (line is null || !Enum.TryParse(line.Step, out HibernationStep step))
@@ -221,9 +219,9 @@ public static class RecordConverter
         Confirmed = OmitFalse(failed.IsConfirmed),
     };
 
-    /// <summary>Reads the operator's decisions and timers for one member from its entry in status.members. The seed is
-    /// the member that forms the cluster. RolledTo is the hash of the pod settings that a rollout has given to the
-    /// member, and Served is the hash of the settings with which the member last worked.</summary>
+    /// <summary>Reads the operator's decisions and timers for one member from its entry in status.members. RolledTo is
+    /// the hash of the pod settings that a rollout has given to the member, and Served is the hash of the settings with
+    /// which the member last worked.</summary>
     private static MemberRecord Read(KvMemberStatus line) => new(line.Name, SerialOf(line.Name))
     {
         Phase = ParseEnum(line.Phase, MemberPhase.Joining),

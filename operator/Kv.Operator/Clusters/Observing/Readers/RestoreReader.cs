@@ -60,9 +60,9 @@ internal static class RestoreReader
         return isListed || status?.Recovery?.Request == request.Text || status?.LastRecovery?.Request == request.Text;
     }
 
-    /// <summary>Returns where a KvRestore takes its data from: a surviving member, a snapshot, the continuous backup of
-    /// the log (the archive), a standby's volume, or the old volumes that an earlier restore has kept. A
-    /// KvRestore that asks for a survivor takes the archive instead if its plan names a timeline.</summary>
+    /// <summary>Returns where a KvRestore takes its data from: a surviving member, a snapshot, the archive, a standby's
+    /// volume, or the old volumes that an earlier restore has kept. A KvRestore that asks for a survivor takes the
+    /// archive instead if its plan names a timeline.</summary>
     public static RecoverySource SourceOf(V1KvRestore restore) => restore.Spec.From switch
     {
         { Survivor: not null } when restore.Status.Plan?.Timeline is not null => RecoverySource.Archive,
@@ -99,7 +99,7 @@ internal static class RestoreReader
         string request = RequestOf(restore)?.Text ?? $"kvr/{restore.Name()}";
 
         // This value becomes the cluster's status.recovery when the restore begins. Seal matters only if a standby
-        // takes over from another site, and is the ID of the ban on writes at that site.
+        // takes over from another site, and is the ID of the seal at that site.
         var recovery = new RecoveryRecord(request, basis.Recovery ?? 0)
         {
             Source = SourceOf(restore),
@@ -111,7 +111,7 @@ internal static class RestoreReader
         };
 
         // MayGoBack means that the restored cluster may begin at a lower revision than clients have seen. The plan of a
-        // standby's promotion that can no longer be called off (is committed) does not expire.
+        // standby's promotion that is committed does not expire.
         return new ObservedRestore(recovery, RecordConverter.ParseId(basis.ClusterId))
         {
             QuorumLostSince = RecordConverter.ToTime(basis.QuorumLostSince),
@@ -123,8 +123,8 @@ internal static class RestoreReader
         };
     }
 
-    /// <summary>Describes the KvCluster's recover annotation, by which a user asks for a restore, for the planner.
-    /// Returns null if the annotation is not set.</summary>
+    /// <summary>Describes the KvCluster's recover annotation for the planner. Returns null if the annotation is not
+    /// set.</summary>
     public static AnnotatedRequest? RequestOf(ClusterLayout layout)
     {
         if (layout.RecoveryRequest is not { } request)

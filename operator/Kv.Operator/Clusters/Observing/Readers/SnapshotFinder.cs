@@ -11,13 +11,12 @@ using Kv.Operator.Resources.Pods;
 
 namespace Kv.Operator.Clusters.Observing.Readers;
 
-/// <summary>Locates the snapshot or the archive (the continuous backup of a cluster's log) for a restore, and checks
-/// that the claim and the Secrets for reading it exist.</summary>
+/// <summary>Locates the snapshot or the archive for a restore, and checks that the claim and the Secrets for reading it
+/// exist.</summary>
 public sealed class SnapshotFinder(IKubernetesClient client)
 {
     /// <summary>Finds the backup from which the first member of a cluster that has not formed yet restores its data,
-    /// and chooses the revision at which that cluster begins. The backup is a snapshot, or an archive (the continuous
-    /// backup of a cluster's log).</summary>
+    /// and chooses the revision at which that cluster begins. The backup is a snapshot or an archive.</summary>
     /// <returns>Either the source, or the problem that makes it unusable. Both are null if the cluster restores
     /// nothing.</returns>
     public async Task<(RestoreSource? Source, string? Problem)> FindAsync(
@@ -53,8 +52,8 @@ public sealed class SnapshotFinder(IKubernetesClient client)
             : (source, problem);
     }
 
-    /// <summary>Returns where and how to read the cluster's own archive (the continuous backup of its log) up to the
-    /// given moment, or the problem that prevents such a restore.</summary>
+    /// <summary>Returns where and how to read the cluster's own archive up to the given moment, or the problem that
+    /// prevents such a restore.</summary>
     public async Task<(RestoreSource? Source, string? Problem)> FindInArchiveAsync(
         ClusterLayout layout, ArchiveOrigin moment, CancellationToken cancellationToken)
     {
@@ -112,9 +111,8 @@ public sealed class SnapshotFinder(IKubernetesClient client)
             : (null, $"The KvSnapshot {name} has an invalid location, {snapshot.Status.Location}.");
     }
 
-    /// <summary>Returns the point in the log archive to which a recovery must restore, if an earlier release of the
-    /// operator began that recovery. Such a recovery uses the timeline (one unbroken log in the archive) that its dry
-    /// run has chosen.</summary>
+    /// <summary>Returns the point in the archive to which a recovery must restore, if an earlier release of the
+    /// operator began that recovery. Such a recovery uses the timeline that its dry run has chosen.</summary>
     /// <param name="request">The value of the recover annotation that requested the recovery.</param>
     private static ArchiveOrigin TriedMomentOf(ClusterLayout layout, string request)
     {
@@ -132,8 +130,8 @@ public sealed class SnapshotFinder(IKubernetesClient client)
         if (layout.Spec.Bootstrap?.FromSnapshot is not { } desired)
             return (null, null);
 
-        // The spec can name a KvSnapshot, the newest snapshot in a folder, a moment in the continuous backup of a
-        // cluster's log (the archive), or the location of a file.
+        // The spec can name a KvSnapshot, the newest snapshot in a folder, a moment in an archive, or the location of a
+        // file.
         if (desired.Name is { } name)
             return await FindAsync(layout, name, desired.BumpRevision, cancellationToken);
         if (desired.Newest is { } newest)
@@ -203,9 +201,8 @@ public sealed class SnapshotFinder(IKubernetesClient client)
         return new RestoreSource(url, access, bump) { ClusterId = newest.ClusterId };
     }
 
-    /// <summary>Returns where and how to read an archive (the continuous backup of a cluster's log), and up to which
-    /// point a restore replays it. The archive is that of a cluster with this name and namespace, unless the moment
-    /// names another cluster.</summary>
+    /// <summary>Returns where and how to read an archive, and up to which point a restore replays it. The archive is
+    /// that of a cluster with this name and namespace, unless the moment names another cluster.</summary>
     /// <param name="bump">The amount by which the restore raises the revision of the restored data.</param>
     private static RestoreSource SourceOf(ArchiveMoment moment, ClusterLayout layout, long bump)
     {

@@ -77,8 +77,8 @@ public sealed class PlanContext
     public IEnumerable<MemberEntry> Others => (Observed.Members ?? []).Where(entry => !entry.IsOurs);
 
     /// <summary>Whether the quorum has been missing for too long to be a brief interruption. If the quorum went missing
-    /// during a recovery (a KvRestore that replaces the cluster's data), which stops all members, the members get as
-    /// long to start again as after a hibernation.</summary>
+    /// during a recovery, which stops all members, the members get as long to start again as after a hibernation.
+    /// </summary>
     public bool HasLostQuorum
     {
         get
@@ -94,9 +94,8 @@ public sealed class PlanContext
     public MemberContext? OnDeletedVolume => Members.FirstOrDefault(member =>
         member is { HadData: true, HasData: false, Pod.IsTerminating: false, IsDown: false });
 
-    /// <summary>The number that the next recovery (a KvRestore that replaces the cluster's data) gets, so that no
-    /// restore can begin twice. The numbers on the volumes that earlier recoveries have fenced (taken out of use) count
-    /// too, because those numbers survive a loss of the status.</summary>
+    /// <summary>The number that the next recovery gets, so that no restore can begin twice. The numbers on the volumes
+    /// that earlier recoveries have fenced count too, because those numbers survive a loss of the status.</summary>
     public int NextRecoveryNumber => 1 + Math.Max(
         Observed.Record.Recovery?.Number ?? Observed.Record.LastRecovery?.Number ?? 0,
         Observed.Volumes.Where(volume => volume.IsOurs).Max(volume => volume.FencedBy) ?? 0);
@@ -212,8 +211,8 @@ public sealed class PlanContext
     private bool IsStuckAndReplaced(ObservedMemberStatus answer) => !answer.ServesReads &&
         Members.Any(member => member.Name == answer.Member && member is { HasFailed: true, Pod.ReadySince: null });
 
-    /// <summary>Whether the quorum went missing during the last recovery (a KvRestore, which stops all members), and
-    /// the members still have time to start.</summary>
+    /// <summary>Whether the quorum went missing during the last recovery, which stopped all members, and whether the
+    /// members still have time to start.</summary>
     private bool IsStartingAfterRecovery(DateTimeOffset quorumLostSince)
     {
         if (Observed.Record.LastRecovery is not { } recovery)

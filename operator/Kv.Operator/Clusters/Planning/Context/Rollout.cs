@@ -2,9 +2,8 @@ using Kv.Operator.Clusters.Model;
 
 namespace Kv.Operator.Clusters.Planning.Context;
 
-/// <summary>Decides which template (the settings of a pod, identified by a hash) a member's next pod gets. A member
-/// keeps the template with which it last served, unless a rollout has given it the desired template and that template
-/// has not failed.</summary>
+/// <summary>Decides which template a member's next pod gets. A member keeps the template with which it last served,
+/// unless a rollout has given it the desired template and that template has not failed.</summary>
 public sealed class Rollout(PlanContext context)
 {
     private const int BackoffStepsMax = 4;
@@ -124,10 +123,10 @@ public sealed class Rollout(PlanContext context)
                 WithCure(refused.Error))
             : null;
 
-    /// <summary>Returns the earlier template (set of pod settings) from which the next pod of the named member is
-    /// built. Null means that the pod gets the desired template, which follows from the present spec. A member gets the
-    /// desired template once a rollout has assigned it (RolledTo) and it has not failed, or if the member has no other
-    /// template to return to.</summary>
+    /// <summary>Returns the earlier template from which the next pod of the named member is built. Null means that the
+    /// pod gets the desired template, which follows from the present spec. A member gets the desired template once a
+    /// rollout has assigned it (RolledTo) and it has not failed, or if the member has no other template to return to.
+    /// </summary>
     public PodTemplate? NextFor(string name)
     {
         if (context.Members.FirstOrDefault(each => each.Name == name) is { } member)

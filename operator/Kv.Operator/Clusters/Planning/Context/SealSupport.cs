@@ -2,10 +2,10 @@ using Kv.Operator.Clusters.Model;
 
 namespace Kv.Operator.Clusters.Planning.Context;
 
-/// <summary>Decides whether a member that cannot be asked will respect a seal, which makes a cluster refuse all writes.
-/// Every release refuses changes of keys under a seal. But etcd and the releases before 10.4.0 would still renew
-/// leases, change users, and let a person disarm the seal like an alarm. A member that is down is therefore judged by
-/// the images with which it can return.</summary>
+/// <summary>Decides whether a member that cannot be asked will respect a seal. Every release refuses changes of keys
+/// under a seal. But etcd and the releases before 10.4.0 would still renew leases, change users, and let a person
+/// disarm the seal like an alarm. A member that is down is therefore judged by the images with which it can return.
+/// </summary>
 public static class SealSupport
 {
     private static readonly Version FirstRelease = new(10, 4);

@@ -14,13 +14,13 @@ namespace Kv.Operator.Clusters.Planning.Rules;
 /// prove that their data was written here. It deletes member pods that run on copies, and runs one <c>InspectionPod</c>
 /// per volume. That pod runs <c>kv-node data inspect</c>, and returns the cluster ID, the last log entry and the number
 /// of voters in its termination message. If the data proves to be this cluster's own, the volumes are resumed
-/// unchanged. Otherwise the most recent copy gets the annotation kvoperator.io/copy-of, the other copies are fenced
-/// (taken out of use), and the inspection pods are deleted. The first member's pod then runs <c>kv-node data detach</c>
-/// in an init container, which turns the data into a single-member cluster with a new ID and peer URL. The other
-/// members join it with empty volumes. Results live in the pods and the choice on the claim, so a restarted operator
-/// continues where it stopped, and an interrupted detach resumes when its container restarts. There is no timeout: if
-/// an inspection fails, or the usable volumes are no majority, the cluster is blocked until the user decides, because a
-/// guess could lose acknowledged writes.</remarks>
+/// unchanged. Otherwise the most recent copy gets the annotation kvoperator.io/copy-of, the other copies are fenced,
+/// and the inspection pods are deleted. The first member's pod then runs <c>kv-node data detach</c> in an init
+/// container, which turns the data into a single-member cluster with a new ID and peer URL. The other members join it
+/// with empty volumes. Results live in the pods and the choice on the claim, so a restarted operator continues where it
+/// stopped, and an interrupted detach resumes when its container restarts. There is no timeout: if an inspection fails,
+/// or the usable volumes are no majority, the cluster is blocked until the user decides, because a guess could lose
+/// acknowledged writes.</remarks>
 internal static class CopyRules
 {
     /// <summary>Stops or adopts the pods that a backup tool has restored, discards a status that describes the original
@@ -219,14 +219,14 @@ internal static class CopyRules
             volume is { IsOurs: true, IsRetained: false, IsLost: false, Origin: VolumeOrigin.Here, MarkedFor: not 0 });
 
         // The member list is null if no member reaches a quorum. A status is never discarded while a member does, or
-        // while a KvRestore is replacing the data (a recovery).
+        // while a recovery is in progress.
         bool describesOriginal = context is { HasFormed: true, Observed: { Members: null, Record.Recovery: null } } &&
             !hasOwnData && context.Members.Any(HasRestoredClaim);
         if (!describesOriginal)
             return null;
 
-        // Lost claims are fenced (taken out of use) before the status is discarded. Otherwise the original cluster's ID
-        // would be read back from those claims into the new status.
+        // Lost claims are fenced before the status is discarded. Otherwise the original cluster's ID would be read back
+        // from those claims into the new status.
         const string Why = "All volumes in the status were lost or replaced by restored ones.";
         return context.Observed.Volumes.FirstOrDefault(volume =>
             volume is { IsOurs: true, IsRetained: false, IsLost: true, IsTerminating: false }) is { } lost
@@ -235,8 +235,7 @@ internal static class CopyRules
     }
 
     /// <summary>Once one copied volume has been chosen as the start of a new cluster, fences the next of the other
-    /// copies: its claim is kept, but no member may start from it. Returns null if no copy has been chosen, or if no
-    /// other copy is left to fence.</summary>
+    /// copies. Returns null if no copy has been chosen, or if no other copy is left to fence.</summary>
     private static ClusterAction.FenceVolume? RetainOtherCopies(PlanContext context)
     {
         if (context.Observed.Volumes.FirstOrDefault(volume => volume.IsChosenCopy) is not { } chosen)

@@ -75,8 +75,8 @@ public static class FormationRules
                 context.Desired.MemberName(serial), serial, IsSeed: true, "It is the cluster's first member.");
         }
 
-        // The seed is the first member. If it starts from a copy of another cluster's volume, it needs no snapshot, and
-        // its claim must not be created again in another storage class.
+        // If the seed starts from a copy of another cluster's volume, it needs no snapshot, and its claim must not be
+        // created again in another storage class.
         bool isCopy = seed.Volume is { IsChosenCopy: true };
         if (!isCopy && seed.Pod is null && context.Observed.SnapshotProblem is { } problem)
             return new ClusterAction.Blocked(BlockReason.RestoreFailed, problem);
@@ -110,9 +110,9 @@ public static class FormationRules
             : RecordIdOfSeed(seed, context.Observed.Members);
     }
 
-    /// <summary>Saves the cluster ID that a new cluster's first member (the seed) reports, which completes the forming
-    /// of the cluster. Blocks the plan instead if the seed is not the only entry in the member list, because its volume
-    /// then probably holds another cluster's data.</summary>
+    /// <summary>Saves the cluster ID that the seed reports, which completes the forming of the cluster. Blocks the plan
+    /// instead if the seed is not the only entry in the member list, because its volume then probably holds another
+    /// cluster's data.</summary>
     private static ClusterAction RecordIdOfSeed(MemberContext seed, IReadOnlyList<MemberEntry> members)
     {
         bool isAlone = members.Count == 1 && members[0].Member == seed.Name;

@@ -24,8 +24,8 @@ public static class HibernationRules
         _ => Prepare(context) is { IsPassive: false } action && context.RefusalOf(action) is null ? action : null,
     };
 
-    /// <summary>Reports what a requested hibernation (a deliberate stop of all members) is waiting for or blocked by,
-    /// such as the snapshot that precedes it. Returns null if no hibernation is requested.</summary>
+    /// <summary>Reports what a requested hibernation is waiting for or blocked by, such as the snapshot that precedes
+    /// it. Returns null if no hibernation is requested.</summary>
     public static ClusterAction? Await(PlanContext context) => context.Desired.IsHibernated ? Prepare(context) : null;
 
     /// <summary>Ends the plan of a hibernated cluster, whose members are stopped on purpose, so that no later rule
@@ -42,9 +42,9 @@ public static class HibernationRules
                 : "The cluster is hibernated. Set spec.hibernated to false to wake it.");
     }
 
-    /// <summary>Starts the members again once a hibernation (a deliberate stop of all members) is no longer requested.
-    /// The rule first saves the step Waking in the status, then creates the members' pods one by one, and then waits
-    /// for a quorum. Returns null if there is no hibernation, or if it has not begun to stop the members.</summary>
+    /// <summary>Starts the members again once a hibernation is no longer requested. The rule first saves the step
+    /// Waking in the status, then creates the members' pods one by one, and then waits for a quorum. Returns null if
+    /// there is no hibernation, or if it has not begun to stop the members.</summary>
     public static ClusterAction? Wake(PlanContext context)
     {
         if (context.Observed.Record.Hibernation is not { } record)

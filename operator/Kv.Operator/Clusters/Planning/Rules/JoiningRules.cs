@@ -95,9 +95,9 @@ public static class JoiningRules
     /// problem.</summary>
     private static ClusterAction? BeforeAdding(PlanContext context, MemberContext member)
     {
-        // etcd's member list is authoritative. A volume's claim is marked (annotated) with the cluster ID only after
-        // its member was in that list. So a marked volume means that something other than the operator has removed the
-        // member, whose data is now unusable.
+        // etcd's member list is authoritative. A volume's claim is marked with the cluster ID only after its member was
+        // in that list. So a marked volume means that something other than the operator has removed the member, whose
+        // data is now unusable.
         bool wasTakenOut = member.Volume is { MarkedFor: not 0 };
         if (wasTakenOut)
             return AbortJoin(member, "It was removed from the member list while it was joining.");
@@ -261,8 +261,8 @@ public static class JoiningRules
 
     /// <summary>Aborts the member's join by marking the member as one to replace, so that the removal rules remove it.
     /// A member that is a voter may have voted already, and so may a member that is missing from the member list
-    /// although its claim is annotated with the cluster ID (MarkedFor). Such a member is recorded as a voter with bad
-    /// data, whose volume stays until its replacement votes. Any other member is recorded as an aborted join.</summary>
+    /// although its claim is marked with the cluster ID. Such a member is recorded as a voter with bad data, whose
+    /// volume stays until its replacement votes. Any other member is recorded as an aborted join.</summary>
     internal static ClusterAction.EnterPhase AbortJoin(MemberContext member, string why)
     {
         bool mayHaveVoted = member.IsVoter || member is { Entry: null, Volume.MarkedFor: not 0 };

@@ -17,8 +17,7 @@ public static class LifecycleRules
             return new ClusterAction.Nothing("The cluster is deleted.");
 
         // A restore in the step Clearing, which swaps the old volumes for the restored one, is finished first. During
-        // that step all volumes may be fenced (taken out of use), so a later KvCluster of this name would find no
-        // volume to resume from.
+        // that step all volumes may be fenced, so a later KvCluster of this name would find no volume to resume from.
         if (context.Observed.Record.Recovery is { Step: RecoveryStep.Clearing, Member: not "" } recovery)
             return SwitchRules.Clear(context, recovery);
 

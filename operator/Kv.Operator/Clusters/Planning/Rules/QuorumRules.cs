@@ -15,8 +15,8 @@ public static class QuorumRules
         MemberContext[] hadData = [.. context.Members.Where(member => member.HadData)];
         bool haveAllLostData = hadData.Length > 0 && hadData.All(member => !member.HasData);
 
-        // MarkedFor is the cluster ID in a claim's annotation, so 0 means that the claim is not known to have data. A
-        // retained claim belongs to no member any more.
+        // A claim without a mark (MarkedFor is 0) is not known to have data. A retained claim belongs to no member any
+        // more.
         bool isNoVolumeLeft =
             context.Observed.Volumes.All(volume => volume.IsRetained || volume.MarkedFor == 0 || volume.IsLost);
         if (!haveAllLostData || !isNoVolumeLeft || context.Quorum.Holds)

@@ -3,15 +3,14 @@ using Kv.Operator.Clusters.Planning.Context;
 
 namespace Kv.Operator.Clusters.Planning.Rules;
 
-/// <summary>Brings the cluster's record, which is the operator's own state in the KvCluster's status, up to date with
-/// the observed state. The record notes when each failure began, so that timeouts survive an operator restart. Entries
-/// of operations that have ended are dropped.</summary>
+/// <summary>Brings the cluster's record up to date with the observed state. The record notes when each failure began,
+/// so that timeouts survive an operator restart. Entries of operations that have ended are dropped.</summary>
 public static class RecordTimers
 {
-    /// <summary>Returns the cluster's record (the operator's own state in the KvCluster's status), brought up to date
-    /// with what a pass has observed. The method starts or clears the timestamps of lasting problems, such as a lost
-    /// quorum or an unhealthy member. It drops the entries of a hibernation, rolling update or upgrade that has ended,
-    /// and fills in values that a new or lost status lacks.</summary>
+    /// <summary>Returns the cluster's record, brought up to date with what a pass has observed. The method starts or
+    /// clears the timestamps of lasting problems, such as a lost quorum or an unhealthy member. It drops the entries of
+    /// a hibernation, rolling update or upgrade that has ended, and fills in values that a new or lost status lacks.
+    /// </summary>
     public static ClusterRecord Refresh(DesiredCluster desired, ObservedCluster observed)
     {
         var context = new PlanContext(desired, observed);
@@ -31,7 +30,7 @@ public static class RecordTimers
             ReplacingSince = RunTimer(context.IsReplacing, record.ReplacingSince, observed.Now),
             Hibernation = hibernation,
 
-            // The ID that the cluster had before it became a standby, which follows a cluster at another site.
+            // The ID that the cluster had before it became a standby.
             SetAside = StandbyRules.RecallSetAside(context),
             Tls = record.Tls ?? (context.HasFormed ? TlsRules.Recall(context) : null),
             FailedRollout = TemplateRules.FailureToKeep(context),

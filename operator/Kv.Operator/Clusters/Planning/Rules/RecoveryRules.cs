@@ -3,22 +3,22 @@ using Kv.Operator.Clusters.Planning.Context;
 
 namespace Kv.Operator.Clusters.Planning.Rules;
 
-/// <summary>Carries out a recovery, which replaces a cluster's data as a confirmed KvRestore asks. All members are
-/// stopped first. Then <see cref="SurvivorRules"/> or <see cref="SwitchRules"/> start the new cluster. No volume is
-/// deleted. Each recovery takes the next number, and the plan that a user confirms in a KvRestore is made for one
-/// number, so no such plan can begin twice. <see cref="Backups.Restores.RestoreReconciler"/> describes the dry run and
-/// the confirmation that come first.</summary>
+/// <summary>Carries out the recovery that a confirmed KvRestore asks for. All members are stopped first. Then
+/// <see cref="SurvivorRules"/> or <see cref="SwitchRules"/> start the new cluster. No volume is deleted. Each recovery
+/// takes the next number, and the plan that a user confirms in a KvRestore is made for one number, so no such plan can
+/// begin twice. <see cref="Backups.Restores.RestoreReconciler"/> describes the dry run and the confirmation that come
+/// first.</summary>
 public static class RecoveryRules
 {
     /// <summary>How long a pod on a healthy node may take to terminate once a KvRestore has begun to stop the members.
     /// After this time, the status suggests that the pod's node may be down.</summary>
     private static readonly TimeSpan UsualStop = TimeSpan.FromMinutes(2);
 
-    /// <summary>Begins a recovery, which replaces the cluster's data as a confirmed KvRestore asks, or takes the next
-    /// step of the recovery in progress. Every recovery first stops all members (the step Fencing). It then either
-    /// makes one surviving member the only member (Forcing and Restarting), or starts a new member on a volume with
-    /// restored data (Seeding) and takes the old volumes out of use (Clearing). Returns null if no recovery is due or
-    /// in progress, or if the bootstrap rule has to form the restored cluster.</summary>
+    /// <summary>Begins the recovery that a confirmed KvRestore asks for, or takes the next step of the recovery in
+    /// progress. Every recovery first stops all members (the step Fencing). It then either makes one surviving member
+    /// the only member (Forcing and Restarting), or starts a new member on a volume with restored data (Seeding) and
+    /// takes the old volumes out of use (Clearing). Returns null if no recovery is due or in progress, or if the
+    /// bootstrap rule has to form the restored cluster.</summary>
     public static ClusterAction? Recover(PlanContext context)
     {
         if (Begin(context) is { } beginning)
@@ -38,17 +38,16 @@ public static class RecoveryRules
         };
     }
 
-    /// <summary>Blocks the plan if the cluster has no quorum and its recover annotation, which asks for a restore, is
-    /// invalid, so that the user learns that the annotation will not bring the quorum back. Returns null in any other
-    /// case.</summary>
+    /// <summary>Blocks the plan if the cluster has no quorum and its recover annotation is invalid, so that the user
+    /// learns that the annotation will not bring the quorum back. Returns null in any other case.</summary>
     public static ClusterAction? RefuseRequest(PlanContext context) =>
         context is { Observed.Record.Recovery: null, Quorum.Holds: false, Desired.Request.Problem: { } problem }
             ? new ClusterAction.Blocked(BlockReason.RecoveryRefused, problem)
             : null;
 
-    /// <summary>Reports on the recover annotation, which asks for a restore, of a cluster that has a quorum: either why
-    /// the request is refused, or that its KvRestore is still preparing the data. Returns null if there is no
-    /// annotation, or if the request is a dry run or was already handled.</summary>
+    /// <summary>Reports on the recover annotation of a cluster that has a quorum: either why the request is refused, or
+    /// that its KvRestore is still preparing the data. Returns null if there is no annotation, or if the request is a
+    /// dry run or was already handled.</summary>
     public static ClusterAction? ReportRequest(PlanContext context) => context.Desired.Request switch
     {
         null or { IsHarmless: true } => null,
@@ -103,9 +102,9 @@ public static class RecoveryRules
             : null;
     }
 
-    /// <summary>Fences the next volume that the recovered cluster does not use: the claim and its data are kept and get
-    /// the recovery's number, but no member may start from them. Returns null if no such volume is left.</summary>
-    /// <param name="recovery">The replacement of the cluster's data that is in progress.</param>
+    /// <summary>Fences the next volume that the recovered cluster does not use. The claim keeps its data, and gets the
+    /// recovery's number. Returns null if no such volume is left.</summary>
+    /// <param name="recovery">The recovery that is in progress.</param>
     /// <param name="isOther">Whether the member with this name is not part of the recovered cluster.</param>
     internal static ClusterAction? FenceVolume(PlanContext context, RecoveryRecord recovery, Func<string, bool> isOther)
     {
@@ -119,9 +118,8 @@ public static class RecoveryRules
     internal static ClusterAction.DeletePod DeletePod(ObservedPod pod, string why) =>
         new(pod.Member, pod.Uid, pod.Version, why);
 
-    /// <summary>Waits for a pod that a recovery (the replacement of the cluster's data) has deleted to terminate. If
-    /// the pod's node is down or the wait is unusually long, the message also tells the user how to release the
-    /// pod.</summary>
+    /// <summary>Waits for a pod that a recovery has deleted to terminate. If the pod's node is down or the wait is
+    /// unusually long, the message also tells the user how to release the pod.</summary>
     internal static ClusterAction.Wait AwaitEnd(PlanContext context, ObservedPod pod) =>
         pod.NodeDownSince is null && context.Now - context.Observed.Record.Recovery!.StartedAt < UsualStop
             ? context.Wait($"pod {pod.Member} to terminate")
@@ -129,8 +127,8 @@ public static class RecoveryRules
                 $"pod {pod.Member} to terminate. If its node{(pod.Node.Length > 0 ? " " + pod.Node : "")} is " +
                 "permanently down, add the taint node.kubernetes.io/out-of-service to the node");
 
-    /// <summary>Begins a recovery (the replacement of the cluster's data) for the first confirmed KvRestore that may
-    /// begin now, by saving that recovery in the status. Returns null if there is no such KvRestore.</summary>
+    /// <summary>Begins a recovery for the first confirmed KvRestore that may begin now, by saving that recovery in the
+    /// status. Returns null if there is no such KvRestore.</summary>
     private static ClusterAction.BeginRecovery? Begin(PlanContext context) =>
         context.Observed.Restores.FirstOrDefault(restore => MayBegin(context, restore)) is { } due
             ? new ClusterAction.BeginRecovery(
@@ -150,10 +148,9 @@ public static class RecoveryRules
         return hasVolume && RestoreChecks.Awaited(context, restore.Recovery.Source, restore.NeedsQuorumLoss) is null;
     }
 
-    /// <summary>Returns the step with which a recovery (the replacement of the cluster's data) goes on once all members
-    /// have stopped. Forcing makes a surviving member the only member. Seeding starts a new member on the volume that
-    /// has the restored data. If no such volume was prepared, Clearing first takes the old volumes out of
-    /// use.</summary>
+    /// <summary>Returns the step with which a recovery goes on once all members have stopped. Forcing makes a surviving
+    /// member the only member. Seeding starts a new member on the volume that has the restored data. If no such volume
+    /// was prepared, Clearing first takes the old volumes out of use.</summary>
     private static RecoveryStep StepAfterStop(RecoveryRecord recovery)
     {
         if (recovery.Source == RecoverySource.Survivor)
@@ -173,10 +170,10 @@ public static class RecoveryRules
             volume is { IsOurs: true, FencedBy: > 0 } && volume.MarkedFor == record.SetAside);
     }
 
-    /// <summary>Takes the first step of a recovery (the replacement of the cluster's data): deletes the members' pods
-    /// one by one, and advances the recovery once all have stopped. The leader and the member that supplies the data
-    /// stop last. A restore onto another volume is aborted if that volume is gone, or if the members of a cluster that
-    /// had a quorum do not stop in time.</summary>
+    /// <summary>Takes the first step of a recovery: deletes the members' pods one by one, and advances the recovery
+    /// once all have stopped. The leader and the member that supplies the data stop last. A restore onto another volume
+    /// is aborted if that volume is gone, or if the members of a cluster that had a quorum do not stop in time.
+    /// </summary>
     private static ClusterAction Stop(PlanContext context, RecoveryRecord recovery)
     {
         RecoveryStep next = StepAfterStop(recovery);

@@ -62,8 +62,8 @@ public static class RepairRules
                 $"It keeps crashing while other members run with the same settings{member.ProblemSuffix}.");
         }
 
-        // The canary is a member that is trying the new settings of a rolling update. Those settings are the likely
-        // cause, so the member is neither restarted nor replaced.
+        // Because the member is the canary, the new settings are the likely cause. So the member is neither restarted
+        // nor replaced.
         if (IsCanary(context, member))
             return AwaitCanary(context, member);
 
@@ -128,9 +128,8 @@ public static class RepairRules
         !member.IsOutdated && member.Record.RolledTo == context.Desired.Template &&
         member.Record.Served != context.Desired.Template && context.Ready.Any(other => other.IsOutdated);
 
-    /// <summary>Waits for an unhealthy member that is trying the new settings of a rolling update (the canary). Once
-    /// the update's deadline has passed and the member makes no progress, reports the update as stalled
-    /// instead.</summary>
+    /// <summary>Waits for the canary of a rolling update while it is unhealthy. Once the update's deadline has passed
+    /// and the member makes no progress, reports the update as stalled instead.</summary>
     private static ClusterAction AwaitCanary(PlanContext context, MemberContext member)
     {
         bool isStalled = context.Now - member.Pod!.CreatedAt >= context.Desired.Times.RollDeadline;

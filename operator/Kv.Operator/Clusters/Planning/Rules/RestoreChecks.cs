@@ -171,15 +171,13 @@ public static class RestoreChecks
         return (0UL, answer.RaftIndex);
     }
 
-    /// <summary>Checks a KvRestore that promotes a standby (a cluster that only replays another site's log) to a
-    /// serving cluster. Returns the reason why the promotion must never begin, or null if it is still valid. It is void
-    /// if the standby was promoted already, or if the standby has moved to another volume before the promotion was
-    /// committed.</summary>
+    /// <summary>Checks a KvRestore that promotes a standby. Returns the reason why the promotion must never begin, or
+    /// null if it is still valid. It is void if the standby was promoted already, or if the standby has moved to
+    /// another volume before the promotion was committed.</summary>
     private static string? WhyPromotionVoid(PlanContext context, ObservedRestore promotion)
     {
-        // The promotion of a standby to a serving cluster is void if its claim no longer belongs to a standby. If the
-        // status is lost before the switchover between the sites is done, only the claim shows that the promotion must
-        // not begin again.
+        // The promotion of a standby is void if its claim no longer belongs to a standby. If the status is lost before
+        // the switchover between the sites is done, only the claim shows that the promotion must not begin again.
         ObservedVolume? volume = VolumeOf(context, promotion.Recovery);
         if (volume is { IsStandby: false })
             return "The standby has been promoted already.";

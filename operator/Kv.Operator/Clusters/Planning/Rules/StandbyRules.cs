@@ -3,17 +3,16 @@ using Kv.Operator.Clusters.Planning.Context;
 
 namespace Kv.Operator.Clusters.Planning.Rules;
 
-/// <summary>Keeps a standby, which only replays the archive (the continuous log backup) of a cluster at another site,
-/// from forming a cluster. If the standby was a serving cluster before, these rules also keep the volumes of its former
-/// members.</summary>
+/// <summary>Keeps a standby from forming a cluster. If the standby was a serving cluster before, these rules also keep
+/// the volumes of its former members.</summary>
 public static class StandbyRules
 {
     private const string KeptBeside = "It is kept beside the standby.";
 
-    /// <summary>Ends the plan of a standby (a cluster that only replays the backed-up log of another site), after
-    /// setting aside the volumes of former members. Returns null if the cluster is not a standby. Only a cluster
-    /// without members or their data can be a standby, so no manifest can stop a cluster that serves. A standby stays a
-    /// standby until a confirmed KvRestore begins, so no change of its spec can make it serve clients.</summary>
+    /// <summary>Ends the plan of a standby, after setting aside the volumes of former members. Returns null if the
+    /// cluster is not a standby. Only a cluster without members or their data can be a standby, so no manifest can stop
+    /// a cluster that serves. A standby stays a standby until a confirmed KvRestore begins, so no change of its spec
+    /// can make it serve clients.</summary>
     public static ClusterAction? StandBy(PlanContext context)
     {
         bool hasNoMembers = context is { HasFormed: false, Members: [], Observed.Record.Recovery: null };
@@ -28,8 +27,8 @@ public static class StandbyRules
             new ClusterAction.Nothing("The cluster is a standby, and serves no clients until it is promoted.");
     }
 
-    /// <summary>Returns the volume onto which the standby replays the backed-up log of the cluster that it follows, or
-    /// null if there is none.</summary>
+    /// <summary>Returns the volume onto which the standby replays its source's archive, or null if there is none.
+    /// </summary>
     public static ObservedVolume? VolumeOf(PlanContext context) => VolumesOf(context).FirstOrDefault();
 
     /// <summary>Returns the standby's volumes, the newest first. A standby has several volumes only after the node of
@@ -58,19 +57,18 @@ public static class StandbyRules
             return 0;
 
         // The members' volumes belong to another cluster than spec.standby.setAside names. They come from a promotion
-        // of the standby to a serving cluster, which happened after the cluster in the spec was set aside, so the spec
-        // has the right ID.
+        // of the standby, which happened after the cluster in the spec was set aside, so the spec has the right ID.
         if (ofMembers.Length > 0)
             return inSpec;
 
-        // Only volumes that are out of use (fenced) remain. FencedBy numbers the operations that fenced them, so the
-        // highest number belongs to the cluster that served last, and MarkedFor is that cluster's ID.
+        // Only fenced volumes remain. FencedBy numbers the operations that fenced them, so the highest number belongs
+        // to the cluster that served last, and MarkedFor is that cluster's ID.
         ObservedVolume? lastFenced =
             own.Where(volume => volume is { FencedBy: > 0, MarkedFor: not 0 }).MaxBy(volume => volume.FencedBy);
         return lastFenced?.MarkedFor ?? inSpec;
     }
 
-    /// <summary>Fences (takes out of use) the volume of a member of the cluster that this standby was before.</summary>
+    /// <summary>Fences the volume of a member of the cluster that this standby was before.</summary>
     /// <returns>Null if the volume belongs to any other cluster, or if the status does not record that a cluster was
     /// set aside. A later rule then rebuilds the lost status from that volume.</returns>
     private static ClusterAction.FenceVolume? SetAsideOwn(PlanContext context, ObservedVolume volume)
@@ -82,9 +80,9 @@ public static class StandbyRules
             : null;
     }
 
-    /// <summary>Handles the volumes with data that a deleted KvCluster of this name has left. They are fenced (taken
-    /// out of use) if spec.standby.setAside names their cluster, and otherwise the user must decide. Returns null if no
-    /// such volume needs an action.</summary>
+    /// <summary>Handles the volumes with data that a deleted KvCluster of this name has left. They are fenced if
+    /// spec.standby.setAside names their cluster, and otherwise the user must decide. Returns null if no such volume
+    /// needs an action.</summary>
     private static ClusterAction? SetAsideLeftOver(PlanContext context, ObservedVolume[] volumes)
     {
         ObservedVolume[] left =
@@ -109,9 +107,8 @@ public static class StandbyRules
             "data again by setting spec.storage.resumeFrom to that ID instead. Otherwise both sites take writes.");
     }
 
-    /// <summary>Lets a standby (a cluster that only replays the backed-up log of another site) continue on the newest
-    /// volume that a deleted standby of the same name has left. The action makes the claim this KvCluster's, but keeps
-    /// it fenced, which means that no member may start from it. Returns null if there is no such volume, or if the
+    /// <summary>Lets a standby continue on the newest volume that a deleted standby of the same name has left. The
+    /// action makes the claim this KvCluster's, but keeps it fenced. Returns null if there is no such volume, or if the
     /// standby already has a volume.</summary>
     private static ClusterAction.FenceVolume? TakeEarlierVolume(PlanContext context, ObservedVolume[] volumes)
     {

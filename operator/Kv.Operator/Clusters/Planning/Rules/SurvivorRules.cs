@@ -8,8 +8,8 @@ namespace Kv.Operator.Clusters.Planning.Rules;
 /// out of use) first, so that those members can never form a second majority.</summary>
 internal static class SurvivorRules
 {
-    /// <summary>Takes the other members and their volumes out of use, and starts the survivor (the member from whose
-    /// data the cluster is rebuilt) in a mode that makes it the only member.</summary>
+    /// <summary>Takes the other members and their volumes out of use, and starts the survivor in a mode that makes it
+    /// the only member.</summary>
     public static ClusterAction Force(PlanContext context, RecoveryRecord recovery)
     {
         if (FenceOthers(context, recovery, member => member != recovery.Member) is { } action)
@@ -53,8 +53,8 @@ internal static class SurvivorRules
             : context.Wait($"{survivor.Name} to start as a single-member cluster{survivor.ProblemSuffix}");
     }
 
-    /// <summary>Restarts the survivor (the member from whose data the cluster is rebuilt) with normal settings, once it
-    /// is the only member, so that other members can join it.</summary>
+    /// <summary>Restarts the survivor with normal settings, once it is the only member, so that other members can join
+    /// it.</summary>
     public static ClusterAction Restart(PlanContext context, RecoveryRecord recovery)
     {
         MemberContext? survivor = context.Members.FirstOrDefault(member => member.Name == recovery.Member);
@@ -79,9 +79,9 @@ internal static class SurvivorRules
             : context.Wait($"{survivor.Name} to become healthy{survivor.ProblemSuffix}");
     }
 
-    /// <summary>Applies a change of the spec that may let the survivor (the member from whose data the cluster is
-    /// rebuilt) start, such as a larger volume or new pod settings. Returns null if there is no such change. The
-    /// recovery must do this itself, because no later rule runs until the survivor serves.</summary>
+    /// <summary>Applies a change of the spec that may let the survivor start, such as a larger volume or new pod
+    /// settings. Returns null if there is no such change. The recovery must do this itself, because no later rule runs
+    /// until the survivor serves.</summary>
     private static ClusterAction? UnblockSurvivor(PlanContext context, MemberContext survivor) =>
         VolumeRules.GrowFirst(context, survivor) ?? ReattachRules.DeleteFailedPod(context, survivor);
 

@@ -5,8 +5,8 @@ namespace Kv.Operator.Clusters.Planning.Rules;
 
 /// <summary>Switches a stopped cluster to a volume with restored data. While the new member starts, the KvCluster's
 /// status still describes the old cluster, so ending the recovery is enough to bring the old members back. Only once
-/// the new member serves are the old volumes fenced (taken out of use), and the cluster ID and the members in the
-/// status replaced.</summary>
+/// the new member serves are the old volumes fenced, and the cluster ID and the members in the status replaced.
+/// </summary>
 internal static class SwitchRules
 {
     /// <summary>The factor by which the restore's deadline grows while the new member's pod shows no problem, because
@@ -91,8 +91,7 @@ internal static class SwitchRules
         {
             string gone = $"The volume of {recovery.Member}, which has the restored data, is gone.";
 
-            // A standby only replays another site's log, so it has no old cluster to return to. It stops its pods and
-            // begins to replay again.
+            // A standby has no old cluster to return to. It stops its pods and begins to replay again.
             if (context is { HasFormed: false, Desired.IsStandby: true })
             {
                 ObservedPod? remaining =

@@ -3,10 +3,10 @@ using Kv.Operator.Clusters.Planning.Context;
 
 namespace Kv.Operator.Clusters.Planning.Rules;
 
-/// <summary>Changes the pod settings (the template) of a member that is failing, for example because its container
-/// crashes or cannot start. A member that fails with new settings goes back to the settings with which it last served.
-/// A member that keeps failing with its old settings gets the new settings, which may be the cure. Neither change needs
-/// a quorum or a rollout window. A member whose node is down, or that is merely starting, is left alone.</summary>
+/// <summary>Changes the pod template of a member that is failing, for example because its container crashes or cannot
+/// start. A member that fails with new settings goes back to the settings with which it last served. A member that
+/// keeps failing with its old settings gets the new settings, which may be the cure. Neither change needs a quorum or a
+/// rollout window. A member whose node is down, or that is merely starting, is left alone.</summary>
 public static class TemplateRules
 {
     /// <summary>Reports a change of the spec that has failed or is held back, and returns null if there is none. This

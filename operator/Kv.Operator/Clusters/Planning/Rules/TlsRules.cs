@@ -220,9 +220,8 @@ public static class TlsRules
                 "spec.tls.client.users, and delete the KvUsers");
         }
 
-        // During the change, the members mount a temporary Secret (the bridge). It gets the old certificate, then the
-        // new CA, and then the new certificate. Each case names what to wait for, the next step, and that step's
-        // message.
+        // During the change, the members mount the bridge Secret. It gets the old certificate, then the new CA, and
+        // then the new certificate. Each case names what to wait for, the next step, and that step's message.
         (ClusterAction? problem, IssuerStep next, string what) = state.Step switch
         {
             None => (UnlessRefused(context, desired, AwaitBridge(context, desired, TimeSpan.Zero)), Copying,

@@ -51,8 +51,7 @@ public sealed class RolloutCheck
         if (!IsDue(context))
             return observed;
 
-        // The template is the hash of a member's desired pod. A check that has already passed for this template and
-        // this failure is not run again.
+        // A check that has already passed for this template and this failure is not run again.
         string template = context.Desired.Template;
         Result result = _lastCleared == (template, context.Rollout.Failure?.At)
             ? new Result(Outcome.Passed)
