@@ -12,8 +12,9 @@ commonAnnotations: {}
 # -- Annotations added to the KvCluster.
 annotations: {}
 
-# -- The KvCluster spec, passed through unchanged. Omitted fields get the operator's defaults. For the list of fields,
-# see docs/api.md or run `kubectl explain kvcluster.spec`.
+# -- The KvCluster spec. Omitted fields get the operator's defaults. The chart drops null fields, sets the quota of
+# quotaForSize, and lowers a memory request of 10Gi to a smaller limit. For the list of fields, see docs/api.md or run
+# `kubectl explain kvcluster.spec`.
 spec:
   replicas: 3
   storage:

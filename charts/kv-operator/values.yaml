@@ -35,7 +35,7 @@ replicaCount: 2
 watchNamespaces: []
 
 crds:
-  # -- Install and upgrade the KvCluster and KvSnapshot CRDs with the release.
+  # -- Install and upgrade the CRDs (KvCluster, KvSnapshot, KvRestore and KvUser) with the release.
   enabled: true
   # -- Keep the CRDs and the policies of deletionProtection when the release is uninstalled. Deleting the CRDs
   # deletes every KvCluster.

@@ -1,29 +1,23 @@
 {{- /* The spec of the KvCluster. Each of the included templates changes the copy in place, and prints nothing. */ -}}
 {{- define "kv-cluster.spec" -}}
-{{- $spec := deepCopy .Values.spec -}}
-{{- include "kv-cluster.dropNullStores" $spec -}}
+{{- $spec := deepCopy (.Values.spec | default dict) -}}
+{{- include "kv-cluster.dropNulls" $spec -}}
 {{- include "kv-cluster.adaptQuota" (dict "root" . "storage" ($spec.storage | default dict)) -}}
 {{- include "kv-cluster.adaptMemoryRequest" ($spec.resources | default dict) -}}
 {{- toYaml $spec -}}
 {{- end -}}
 
 {{- /*
-Removes the stores of destinations that are null, and the null fields of the other stores. Helm itself removes a null
-only if the chart's own values.yaml has the key, but these keys come from files such as values-production.yaml.
+Removes the fields that are null, at any depth. Helm itself removes a null only if the chart's own values.yaml has the
+key, but most keys come from files such as values-production.yaml.
 */ -}}
-{{- define "kv-cluster.dropNullStores" -}}
+{{- define "kv-cluster.dropNulls" -}}
 {{- $parent := . -}}
 {{- range $key, $value := $parent -}}
-  {{- if has $key (list "s3" "gcs" "azure" "persistentVolumeClaim") -}}
-    {{- if kindIs "invalid" $value -}}
-      {{- $_ := unset $parent $key -}}
-    {{- else if kindIs "map" $value -}}
-      {{- range $name, $field := $value -}}
-        {{- if kindIs "invalid" $field -}}{{- $_ := unset $value $name -}}{{- end -}}
-      {{- end -}}
-    {{- end -}}
-  {{- else if kindIs "map" $value -}}
-    {{- include "kv-cluster.dropNullStores" $value -}}
+  {{- if or (kindIs "map" $value) (kindIs "slice" $value) -}}
+    {{- include "kv-cluster.dropNulls" $value -}}
+  {{- else if and (kindIs "invalid" $value) (kindIs "map" $parent) -}}
+    {{- $_ := unset $parent $key -}}
   {{- end -}}
 {{- end -}}
 {{- end -}}

@@ -1,4 +1,4 @@
-{{- $annotations := deepCopy .Values.annotations }}
+{{- $annotations := deepCopy (.Values.annotations | default dict) }}
 {{- if .Values.keep }}
 {{- $_ := set $annotations "helm.sh/resource-policy" "keep" }}
 {{- end }}

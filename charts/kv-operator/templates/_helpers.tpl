@@ -1,3 +1,25 @@
+{{- /*
+Puts back the defaults of each map that the user's values set to null, as happens when all its entries are commented
+out. Helm removes such a map with its defaults. Every template file includes this first, and it prints nothing.
+*/ -}}
+{{- define "kv-operator.restoreDefaults" -}}
+{{- include "kv-operator.restoreMaps" (dict "values" .Values "defaults" (.Files.Get "files/defaults.yaml" | fromYaml)) -}}
+{{- end -}}
+
+{{- /* The omitted maps go to Kubernetes as they are, and null is the only way to remove their defaults. */ -}}
+{{- define "kv-operator.restoreMaps" -}}
+{{- $values := .values -}}
+{{- range $key, $default := omit .defaults "resources" "podSecurityContext" "securityContext" "labels" -}}
+  {{- if kindIs "map" $default -}}
+    {{- if kindIs "map" (get $values $key) -}}
+      {{- include "kv-operator.restoreMaps" (dict "values" (get $values $key) "defaults" $default) -}}
+    {{- else -}}
+      {{- $_ := set $values $key $default -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
+
 {{- define "kv-operator.name" -}}
 {{- default .Chart.Name .Values.nameOverride | trunc 63 | trimSuffix "-" -}}
 {{- end -}}

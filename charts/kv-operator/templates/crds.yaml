@@ -1,3 +1,4 @@
+{{- include "kv-operator.restoreDefaults" . -}}
 {{- if .Values.crds.enabled }}
 {{- $annotations := deepCopy .Values.crds.annotations }}
 {{- if .Values.crds.keep }}

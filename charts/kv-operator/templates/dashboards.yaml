@@ -1,3 +1,4 @@
+{{- include "kv-operator.restoreDefaults" . -}}
 {{- with .Values.dashboards }}
 {{- if .enabled }}
 {{- range $path, $_ := $.Files.Glob "files/dashboards/*.json" }}

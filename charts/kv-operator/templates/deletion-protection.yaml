@@ -1,3 +1,4 @@
+{{- include "kv-operator.restoreDefaults" . -}}
 {{- /* An installer without cluster-wide rights sets crds.enabled and rbac.clusterReads to false. */ -}}
 {{- $isClusterWide := or .Values.crds.enabled (and .Values.rbac.create .Values.rbac.clusterReads) }}
 {{- $isWanted := ne (toString .Values.deletionProtection) "false" }}

@@ -1,3 +1,4 @@
+{{- include "kv-operator.restoreDefaults" . -}}
 apiVersion: apps/v1
 kind: Deployment
 metadata:

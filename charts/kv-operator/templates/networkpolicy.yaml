@@ -1,3 +1,4 @@
+{{- include "kv-operator.restoreDefaults" . -}}
 {{- with .Values.networkPolicy }}
 {{- if .enabled }}
 apiVersion: networking.k8s.io/v1

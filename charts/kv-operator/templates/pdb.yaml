@@ -1,3 +1,4 @@
+{{- include "kv-operator.restoreDefaults" . -}}
 {{- if .Values.pdb.enabled }}
 apiVersion: policy/v1
 kind: PodDisruptionBudget

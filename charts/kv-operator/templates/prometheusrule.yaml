@@ -1,3 +1,4 @@
+{{- include "kv-operator.restoreDefaults" . -}}
 {{- with .Values.metrics.prometheusRule }}
 {{- if .enabled }}
 {{- $groups := list }}

@@ -1,3 +1,4 @@
+{{- include "kv-operator.restoreDefaults" . -}}
 {{- if .Values.rbac.aggregate }}
 {{- $name := printf "%s-%s" (include "kv-operator.namespace" .) (include "kv-operator.fullname" .) }}
 apiVersion: rbac.authorization.k8s.io/v1

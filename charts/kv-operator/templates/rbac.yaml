@@ -1,3 +1,4 @@
+{{- include "kv-operator.restoreDefaults" . -}}
 {{- if .Values.rbac.create }}
 {{- $namespaced := include "kv-operator.rules" (dict "root" . "which" "namespaced") | fromJsonArray }}
 {{- $wide := include "kv-operator.rules" (dict "root" . "which" "cluster") | fromJsonArray }}

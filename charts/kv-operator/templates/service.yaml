@@ -1,3 +1,4 @@
+{{- include "kv-operator.restoreDefaults" . -}}
 {{- if eq (int .Values.config.healthPort) (int .Values.config.metricsPort) }}
 {{- fail "config.healthPort and config.metricsPort must differ, because the operator pod listens on both. Change one of them." }}
 {{- end }}

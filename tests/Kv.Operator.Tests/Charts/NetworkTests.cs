@@ -37,6 +37,20 @@ public sealed class NetworkTests : IDisposable
         MustChoose(members.Map("podSelector", "matchLabels"), Member());
     }
 
+    /// <summary>Without quotes, YAML does not read a leading colon or bracket as text everywhere.</summary>
+    [Theory]
+    [InlineData("kv-operator", "config.adoptionRanges={::/0}", "--adoption-ranges=::/0")]
+    [InlineData("kv-operator", "config.listenAddress=[::]", "--health-address=[::]:8081")]
+    [InlineData("kv-operator", "members.listenAddress=[::]", "--member-address=[::]")]
+    [InlineData("kv-cluster", "spec.networkPolicy.clientsFrom[0].cidr=::/0", "::/0")]
+    public async Task An_IPv6_value_stays_text(string chart, string value, string expected)
+    {
+        IReadOnlyList<JsonObject> rendered =
+            await _helm.RenderAsync(Path.Combine(ChartFiles.Folder, chart), "--set-string", value);
+
+        Assert.Contains(rendered, each => each.ToJsonString().Contains($"\"{expected}\"", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task Monitors_select_existing_pods_and_ports()
     {

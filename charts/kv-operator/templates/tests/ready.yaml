@@ -1,3 +1,4 @@
+{{- include "kv-operator.restoreDefaults" . -}}
 # A ready operator has synced its caches. That proves that API access and RBAC work and that the CRDs are installed.
 apiVersion: v1
 kind: Pod
