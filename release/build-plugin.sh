@@ -17,8 +17,7 @@ require dotnet
 # The lock files know only Linux, so the build uses a copy of the sources. The package versions are pinned all the same.
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
-tar -cf - --exclude packages.lock.json global.json Directory.* .editorconfig node operator |
-    tar -xf - -C "$scratch"
+pack --exclude packages.lock.json global.json Directory.* .editorconfig node operator | tar -xf - -C "$scratch"
 mkdir -p "$out"
 
 cat > "$scratch/kv.yaml" <<MANIFEST
@@ -46,7 +45,7 @@ for platform in "${platforms[@]}"; do
         -p:RestorePackagesWithLockFile=false -p:RunAnalyzers=false -p:GenerateDocumentationFile=false \
         -p:WarningsNotAsErrors='"NU1900;NU1901;NU1902;NU1903;NU1904;NU1905"'
     cp LICENSE "$scratch/$runtime"
-    tar -czf "$out/$archive" -C "$scratch/$runtime" "$program" sbom.cdx.json LICENSE
+    pack -C "$scratch/$runtime" "$program" sbom.cdx.json LICENSE | gzip -n > "$out/$archive"
     cat >> "$scratch/kv.yaml" <<MANIFEST
     - selector: { matchLabels: { os: $os, arch: $architecture } }
       uri: ${url%/}/$archive

@@ -34,6 +34,11 @@ blobs_of_image() { # LAYOUT ARCHITECTURE
     return 1
 }
 
+# Prints the ID that container runtimes give the image, which is the checksum of its configuration.
+id_of_image() { # LAYOUT ARCHITECTURE
+    blobs_of_image "$1" "$2" | sed -n '1s|.*/||p'
+}
+
 archive_of() { # IMAGE
     echo "${1/:/-}.oci.tar"
 }
@@ -55,5 +60,5 @@ write_docker_archive() { # LAYOUT ARCHITECTURE NAME
     configuration=$(sed -n 1p <<< "$blobs")
     layers=$(sed '1d; s/.*/"&"/' <<< "$blobs" | paste -s -d , -)
     echo "[{\"Config\":\"$configuration\",\"RepoTags\":[\"$3\"],\"Layers\":[$layers]}]" > "$1/manifest.json"
-    tar -cf - -C "$1" manifest.json $(sort -u <<< "$blobs")
+    pack -C "$1" manifest.json $(sort -u <<< "$blobs")
 }

@@ -4,10 +4,16 @@
 # the Bash 3.2 of macOS and without GNU's options. They do not use "set -u", because Bash before 4.4 takes an empty
 # array for an unset variable.
 
-# Without this variable, the tar of macOS adds a file "._NAME" for each file that has extended attributes.
-export COPYFILE_DISABLE=1
-
 has() { command -v "$1" > /dev/null; }
+
+# Writes a tar archive without extended attributes to the standard output. macOS puts such attributes on ordinary files,
+# and Docker refuses an archive that has them. The tar of macOS stores them twice: in files named "._NAME", which the
+# variable prevents, and in headers, which the option prevents. BusyBox lacks the option, and stores no attributes.
+pack() { # TAR-ARGUMENT...
+    local options=()
+    if tar --no-xattrs --version &> /dev/null; then options=(--no-xattrs); fi
+    COPYFILE_DISABLE=1 tar -cf - "${options[@]}" "$@"
+}
 
 # Prints the comment at the top of a script.
 print_usage() { # SCRIPT

@@ -6,7 +6,7 @@ buildah() { command buildah "${storage[@]}" "$@"; }
 
 prepare_builder() {
     require buildah dotnet
-    tar --owner 0 --group 0 -cf /dev/null LICENSE ||
+    pack --owner 0 --group 0 LICENSE > /dev/null ||
         fail "this machine's tar cannot make root the owner of the packed files. Add --docker, or install GNU tar."
     [ "$bases" = pulled ] || make_local_bases
 }
@@ -50,7 +50,7 @@ write_image() { # IMAGE
 }
 
 write_tar() { # FOLDER NAME
-    tar -cf - -C "$1" --owner 0 --group 0 "$2"
+    pack -C "$1" --owner 0 --group 0 "$2"
 }
 
 write_plugins() { bash release/build-plugin.sh "$draft" "$url" "${plugins[@]}"; }

@@ -76,15 +76,19 @@ write_image() { # IMAGE
     printf '{"schemaVersion":2,"manifests":[{%s,"annotations":{"org.opencontainers.image.ref.name":"%s"}}]}' \
         "$list" "localhost/kvoperator/$1" > "$layout/index.json"
     echo '{"imageLayoutVersion":"1.0.0"}' > "$layout/oci-layout"
-    tar -cf "$draft/$(archive_of "$1")" -C "$layout" oci-layout index.json blobs
+    pack -C "$layout" oci-layout index.json blobs > "$draft/$(archive_of "$1")"
     rm -rf "$layout"
 }
 
 # Root unpacks the tarball on a host, so its files must belong to root and not to the user who built it. Not every tar
 # has an option for that, but Docker gives everything that it copies to root.
+#
+# Docker's input is compressed, because Docker takes a plain archive for a Dockerfile if it begins with an extended
+# header. The tar of macOS also writes such a header for an access control list, or for a large user ID.
 write_tar() { # FOLDER NAME
     printf 'FROM scratch\nCOPY %s /%s\n' "$2" "$2" > "$1/Dockerfile"
-    tar -cf - -C "$1" Dockerfile "$2" | docker build --progress quiet --provenance=false --output type=tar,dest=- -
+    pack -C "$1" Dockerfile "$2" | gzip -1 |
+        docker build --progress quiet --provenance=false --output type=tar,dest=- -
 }
 
 # The plugin is compiled with the same SDK image as the operator, unless an option of the caller names another one.

@@ -15,7 +15,7 @@ remove_docker_names() {
 docker_load() { # IMAGE ARCHITECTURE
     local layout id name
     layout=$(unpack_image "$folder" "$1") || return
-    id=$(blobs_of_image "$layout" "$2" | sed -n '1s|.*/||p') || return
+    id=$(id_of_image "$layout" "$2") || return
     name=$path/${1%:*}:build-${id:0:16}
     if ! docker image inspect "$name" &> /dev/null; then
         note_docker_name "$name"

@@ -151,6 +151,28 @@ public sealed class DockerBuildTests : IDisposable
         Assert.DoesNotContain("linux-arm64", output, Ordinal);
     }
 
+    /// <summary>Linux cannot set the attribute com.apple.provenance, so an option of GNU's tar adds its header. The
+    /// comment stands for the headers that the tar of macOS writes even without attributes.</summary>
+    [Fact]
+    public async Task The_extended_headers_of_a_Mac_stop_neither_the_build_nor_the_push()
+    {
+        string output = await _laptop.RunAsync(
+            CopyCheckout,
+            "start_registry",
+            """
+            tar() {
+              local PATH=$FULL_PATH headers=comment:=mac
+              [[ $* == *--no-xattrs* ]] || headers+=,SCHILY.xattr.com.apple.provenance:=x
+              if [[ $1 == -c* ]]; then command tar --format pax --pax-option $headers "$@"; else command tar "$@"; fi
+            }
+            export -f tar
+            """,
+            "release/build.sh --this-machine",
+            "$install $REGISTRY --insecure --push-only");
+
+        Assert.Contains($"/kv-operator:{Releases.Current}\n", output, Ordinal);
+    }
+
     [Fact]
     public async Task A_build_that_cannot_work_names_the_cause_and_keeps_the_earlier_release()
     {

@@ -37,10 +37,13 @@ public sealed class LaptopTests : IAsyncLifetime
         kubectl label nodes --all --overwrite minikube.k8s.io/name=trial
         minikube() {
           local PATH=$FULL_PATH socket
+          [ "$2" != ls ] || { cat "$HOME/loaded.json"; return; }
           [ "$1 $2 $4 $5" = "image load --profile trial" ] || return
           for socket in "$KV_CLUSTER_DIR"/nodes/*/containerd.sock; do
             ctr --address "$socket" --namespace k8s.io images import --all-platforms --digests "$3" >&2 || return
           done
+          tar -xOf "$3" manifest.json |
+              jq --compact-output 'map({ id: .Config[-64:], repoTags: .RepoTags })' > "$HOME/loaded.json"
         }
         export -f minikube
         """;

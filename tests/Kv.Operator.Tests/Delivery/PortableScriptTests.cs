@@ -25,6 +25,9 @@ public sealed class PortableScriptTests
         { @"\bsed .*\\[?+|]", @"sed 's/# \?//'" },
         { @"\bsort .*-V|\bxargs -d|\bgrep -[a-zA-Z]*[Pz]|\bstat -c|\bdate -d", "sort -V" },
         { @"\b(ls|cp|mv|ln|rm|mkdir|cut|head|tail) [^|;&]*--[a-z]", "ls --ignore x" },
+
+        // Only the function "pack" of portable.sh leaves out the extended attributes of macOS.
+        { @"(?<!COPYFILE_DISABLE=1 )\btar( [^|;&]*)? -[a-z]*c[a-z]*f\b", "tar --owner 0 -czf out.tar.gz files" },
     };
 
     [Theory]
@@ -39,8 +42,8 @@ public sealed class PortableScriptTests
         Assert.Empty(findings);
     }
 
-    /// <summary>Docker and buildah have subcommands with the names of basic tools, such as "docker image rm".</summary>
-    private static bool IsBasicCommand(string line) => !Regex.IsMatch(line, @"^\s*(docker|buildah) ");
+    /// <summary>Some programs have subcommands with the names of basic tools, such as "docker image rm".</summary>
+    private static bool IsBasicCommand(string line) => !Regex.IsMatch(line, @"^\s*(docker|buildah|minikube) ");
 
     private static IEnumerable<string> Scripts()
     {

@@ -27,10 +27,20 @@ public sealed class RegistryTests : IDisposable
             *'secret missing'*) return 1 ;;
             *'get crd'*) echo "${INSTALLED:-}" ;;
             *providerID*) echo "${PROVIDER:-}" ;;
+            *minikube*) echo "${PROFILE:-}" ;;
+            *metadata.name*) echo "${NODE_NAME:-}" ;;
             *architecture*) printf '%s\n' ${NODES:-amd64} ;;
           esac
         }
         kind() { echo "kind $1 $2 $4 $5"; tar -xOf "$3" manifest.json; }
+        minikube() { # like the real one, it succeeds whatever happens on the nodes
+          local id image entries=
+          [ "$2" = ls ] || { echo "${LOG:-}" >&2; return; }
+          for image in node:$RELEASE{,-etcd} operator:$RELEASE; do
+            for id in ${IDS:-}; do entries+=",{\"id\":\"$id\",\"repoTags\":[\"localhost/kvoperator/kv-$image\"]}"; done
+          done
+          echo "[${entries#,}]"
+        }
         docker() { return 1; }
         skopeo() {
           case $1:${!#} in
@@ -46,7 +56,7 @@ public sealed class RegistryTests : IDisposable
           command helm template "${words[@]}" --show-only templates/deployment.yaml
           echo 'kind: CustomResourceDefinition'
         }
-        export -f kubectl kind docker skopeo helm
+        export -f kubectl kind minikube docker skopeo helm
         """;
 
     private readonly TempDirectory _folder = new();
@@ -84,6 +94,24 @@ public sealed class RegistryTests : IDisposable
         $"(?s)kind load image-archive --name trial\n.*\"localhost/kvoperator/kv-operator:{Releases.Current}\"" +
         $".*image: localhost/kvoperator/kv-operator:{Releases.Current}\n",
         await RunAsync("PROVIDER=kind://docker/trial/trial-control-plane bash install.sh --load"));
+
+    [Theory]
+    [InlineData("IDS=02", "image: localhost/kvoperator/kv-operator:")]
+    [InlineData("IDS=sha256:02", "image: localhost/kvoperator/kv-operator:")]
+    [InlineData("! LOG='W0101 no space left'", "(?s)no space left.*minikube could not load kv-node")]
+    [InlineData("! IDS=0e", "Not every node has this build")]
+    [InlineData("! IDS='02 0e'", "Not every node has this build")]
+    [InlineData("! IDS=02 LOG='I0101 failed pushing to: trial-m02'", "Not every node has this build")]
+    public async Task A_load_into_minikube_counts_only_if_every_node_has_this_build(string nodes, string expected) =>
+        Assert.Matches(expected, await RunAsync($"{nodes} PROFILE=trial bash install.sh --load 2>&1"));
+
+    /// <summary>The PATH leaves out the places where a developer installs kind.</summary>
+    [Theory]
+    [InlineData("PROVIDER=kind://docker/desktop/desktop-control-plane")]
+    [InlineData("NODE_NAME=docker-desktop")]
+    public async Task The_cluster_of_Docker_Desktop_is_called_by_its_name(string node) => Assert.Matches(
+        "^install.sh: .* the one of Docker Desktop. Give a registry",
+        await RunAsync($"unset -f kind; ! {node} PATH=/usr/bin:/bin bash install.sh --load 2>&1"));
 
     [Theory]
     [InlineData("! NODES=arm64", "^install.sh: the cluster has nodes for arm64, but .* only for amd64.*--for-cluster")]
