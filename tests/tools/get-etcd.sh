@@ -4,7 +4,8 @@
 #   tests/tools/get-etcd.sh 3.5.30      prints ${KV_CACHE:-<repository>/.cache}/etcd-3.5.30
 #
 # That folder contains usr/bin/{etcd,etcdctl,etcdutl}. The script uses the mirrors in this machine's apt sources and
-# replaces only the suite. It installs nothing and does not change apt's state.
+# replaces only the suite. If they no longer have the version, it tries a dated snapshot of Debian's archive.
+# It installs nothing and does not change apt's state.
 set -euo pipefail
 
 version=${1:?usage: get-etcd.sh VERSION}
@@ -12,6 +13,8 @@ root=$(cd "$(dirname "$0")/../.." && pwd)
 cache=${KV_CACHE:-$root/.cache}
 target=$cache/etcd-$version
 suites="sid trixie forky"
+# On this day, sid had etcd 3.5.30 and trixie had 3.5.16. Move the date when the tests need a later version.
+snapshot_day=20260701T000000Z
 
 if [ -x "$target/usr/bin/etcd" ] && [ -x "$target/usr/bin/etcdctl" ]; then
     echo "$target"
@@ -44,6 +47,14 @@ addresses() {
     echo "$found" | sed -nE 's,^([a-z]+://[^/]+)/.*[0-9]{8}T[0-9]{6}Z$,\1/debian,p'
 }
 
+# Prints that day's address in Debian's archive of snapshots. The apt sources of Debian's container images name that
+# archive in a comment. On another machine, set KV_DEBIAN_SNAPSHOTS to its address, which ends with /archive/debian.
+snapshot() {
+    local archive=${KV_DEBIAN_SNAPSHOTS:-}
+    : "${archive:=$(grep -rhsoE '[a-z]+://[^ ]+/archive/debian/' /etc/apt/sources.list* | sed 1q)}"
+    [ -z "$archive" ] || echo "${archive%/}/$snapshot_day"
+}
+
 fetch() { # address suite
     echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $1 $2 main" > "$scratch/etcd.list"
     apt-get "${apt_options[@]}" update >"$scratch/log" 2>&1 || return 1
@@ -56,7 +67,7 @@ fetch() { # address suite
     done
 }
 
-for address in $(addresses); do
+for address in $(addresses) $(snapshot); do
     for suite in $suites; do
         if fetch "$address" "$suite"; then
             for package in "$scratch"/download/*.deb; do
@@ -71,6 +82,6 @@ for address in $(addresses); do
     done
 done
 
-echo "get-etcd.sh: no suite of ($suites) offers etcd $version at the machine's Debian addresses" >&2
+echo "get-etcd.sh: no suite of ($suites) offers etcd $version at the machine's mirrors or in a snapshot" >&2
 tail -n 5 "$scratch/log" >&2 2>/dev/null || true
 exit 1
