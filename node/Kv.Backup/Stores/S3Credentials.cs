@@ -1,4 +1,5 @@
 using System.Xml;
+using Amazon;
 using Amazon.Runtime;
 using Kv.Files;
 using Kv.Primitives;
@@ -32,13 +33,25 @@ internal static class S3Credentials
         return keys;
     }
 
+    /// <summary>Each partition of AWS, such as China or the European Sovereign Cloud, has its own domain.</summary>
+    public static string RegionalStsUrl(string region)
+    {
+        try
+        {
+            return $"https://sts.{region}.{RegionEndpoint.GetBySystemName(region).PartitionDnsSuffix}";
+        }
+        catch (AmazonClientException)
+        {
+            throw new CommandFailedException($"cannot find the STS endpoint, because '{region}' is not a region");
+        }
+    }
+
     private static string? Variable(string name) =>
         Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
 
     private static Uri StsOf(string region)
     {
-        string domain = region.StartsWith("cn-", StringComparison.Ordinal) ? "amazonaws.com.cn" : "amazonaws.com";
-        string text = Variable("AWS_ENDPOINT_URL_STS") ?? $"https://sts.{region}.{domain}";
+        string text = Variable("AWS_ENDPOINT_URL_STS") ?? RegionalStsUrl(region);
         return Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https"
             ? url
             : throw new CommandFailedException($"the STS endpoint '{text}' is not an HTTP or HTTPS URL");
