@@ -15,12 +15,18 @@ public sealed class ControllerBuilder<TEntity>
 
     internal ControllerBuilder(OperatorRuntime runtime) => _runtime = runtime;
 
-    /// <summary>Selects which changes to the controller's own objects trigger a reconcile.</summary>
-    public Func<EntityChange<TEntity>, bool> Filter { get; set; } = ChangeFilters.ByIntent;
+    internal Func<EntityChange<TEntity>, bool> Matters { get; private set; } = ChangeFilters.ByIntent;
 
     internal Func<TEntity, bool> NeedsAttention { get; private set; } = _ => false;
 
     internal IReadOnlyList<(string Name, IEntityFinalizer<TEntity> Finalizer)> Finalizers => _finalizers;
+
+    /// <summary>Selects which changes to the controller's own objects trigger a reconcile.</summary>
+    public ControllerBuilder<TEntity> Filter(Func<EntityChange<TEntity>, bool> matters)
+    {
+        Matters = matters;
+        return this;
+    }
 
     /// <summary>Selects the objects whose reconciles are always urgent. They never wait behind the routine reconciles
     /// of healthy objects, not even when the operator starts.</summary>

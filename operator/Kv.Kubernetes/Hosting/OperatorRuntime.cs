@@ -89,7 +89,7 @@ public sealed class OperatorRuntime
         informer.OnChange(change =>
         {
             reconciler.Observe(change);
-            if (builder.Filter(change))
+            if (builder.Matters(change))
                 controller.OnChange(ObjectKey.Of(change.New), change);
         });
         builder.Connect(controller, informer);

@@ -99,6 +99,7 @@ internal sealed class OperatorService(
             Informer = cached.Clusters,
         };
         runtime.AddController(controller, controllerOptions, builder => builder
+            .Filter(KvClusterController.Matters)
             .Prefer(cached.NeedsRepair)
             .AddFinalizer(Names.Finalizer, new UninstallGuard(client, controller))
             .Watches<V1Pod>(cached.Parts, CachedObjects.ClusterOf)
@@ -148,12 +149,10 @@ internal sealed class OperatorService(
 
         var schedules = services.GetRequiredService<SnapshotScheduleController>();
         controllerOptions = new ControllerOptions { Name = "snapshotschedule", Informer = _followed };
-        runtime.AddController(schedules, controllerOptions, builder =>
-        {
-            builder.Filter = SnapshotScheduleController.Matters;
-            builder.Prefer(SnapshotScheduleController.IsRunDue);
-            builder.Watches<V1KvSnapshot>(_followed, SnapshotScheduleController.ClusterOf);
-        });
+        runtime.AddController(schedules, controllerOptions, builder => builder
+            .Filter(SnapshotScheduleController.Matters)
+            .Prefer(SnapshotScheduleController.IsRunDue)
+            .Watches<V1KvSnapshot>(_followed, SnapshotScheduleController.ClusterOf));
 
         controllerOptions = new ControllerOptions
         {
@@ -162,14 +161,12 @@ internal sealed class OperatorService(
             Workers = options.Value.Workers,
         };
         var archives = new ArchiveController(services.GetRequiredService<ArchiveReconciler>());
-        runtime.AddController(archives, controllerOptions, builder =>
-        {
-            builder.Filter = SnapshotScheduleController.Matters;
-            builder.Prefer(ArchiveController.IsFailing);
-            builder.Watches<V1Pod>(
+        runtime.AddController(archives, controllerOptions, builder => builder
+            .Filter(SnapshotScheduleController.Matters)
+            .Prefer(ArchiveController.IsFailing)
+            .Watches<V1Pod>(
                 _followed with { LabelSelector = ArchiverPod.Label, MetadataOnly = true },
                 ArchiveController.ClusterOf,
-                change => change.Type == WatchEventType.Deleted || change.New.DeletionTimestamp() is not null);
-        });
+                change => change.Type == WatchEventType.Deleted || change.New.DeletionTimestamp() is not null));
     }
 }

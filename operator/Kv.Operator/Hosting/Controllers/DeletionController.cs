@@ -39,7 +39,7 @@ internal sealed class DeletionController : IEntityController<V1Job>, IAsyncDispo
             Name = "snapshotdeletion",
             Informer = followed with { LabelSelector = ToolJob.Label },
         };
-        runtime.AddController(this, options, builder => builder.Filter = ChangeFilters.Any);
+        runtime.AddController(this, options, builder => builder.Filter(ChangeFilters.Any));
         _running = RunAsync(logger);
     }
 

@@ -1,5 +1,6 @@
 using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Kubernetes.Informers;
 using Kv.Kubernetes.Reconciliation;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Restores;
@@ -27,6 +28,12 @@ public sealed class KvClusterController(
     /// <summary>How often status.observedAt is renewed. The interval is long, because the renewal is the only write to
     /// an idle cluster, and every client that watches the KvCluster receives each write.</summary>
     private static readonly TimeSpan ObservedAtInterval = TimeSpan.FromMinutes(5);
+
+    /// <summary>Whether a change to a KvCluster requires a pass. Besides a user's edit, the discovery of a mark counts,
+    /// because a replaced source takes writes until a pass seals it.</summary>
+    public static bool Matters(EntityChange<V1KvCluster> change) =>
+        ChangeFilters.ByIntent(change) ||
+        change.Old!.Status.Archive?.ReplacedBy != change.New.Status.Archive?.ReplacedBy;
 
     public Task<ReconciliationResult<V1KvCluster>> ReconcileAsync(
         V1KvCluster entity, CancellationToken cancellationToken) =>
