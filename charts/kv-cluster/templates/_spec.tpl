@@ -1,10 +1,28 @@
 {{- /* The spec of the KvCluster. Each of the included templates changes the copy in place, and prints nothing. */ -}}
 {{- define "kv-cluster.spec" -}}
-{{- $spec := deepCopy (.Values.spec | default dict) -}}
+{{- include "kv-cluster.refuseNull" (dict "path" "spec" "value" .Values.spec) -}}
+{{- $spec := deepCopy .Values.spec -}}
 {{- include "kv-cluster.dropNulls" $spec -}}
 {{- include "kv-cluster.adaptQuota" (dict "root" . "storage" ($spec.storage | default dict)) -}}
 {{- include "kv-cluster.adaptMemoryRequest" ($spec.resources | default dict) -}}
 {{- toYaml $spec -}}
+{{- end -}}
+
+{{- /*
+A null removes what an earlier values file has set, and a map with only comments is null. That must not end the backups
+or their encryption by accident. Only a destination's stores may be null, so that one store can replace another.
+*/ -}}
+{{- define "kv-cluster.refuseNull" -}}
+{{- if kindIs "invalid" .value -}}
+  {{- fail (printf "%s is null or has only comments, which would remove what an earlier values file has set there. Delete the line, or write {}." .path) -}}
+{{- else if kindIs "map" .value -}}
+  {{- $isTop := eq .path "spec" -}}
+  {{- range $key, $value := omit .value "s3" "gcs" "azure" "persistentVolumeClaim" "resources" -}}
+    {{- if or (not $isTop) (has $key (list "archive" "snapshots" "upgrade" "standby" "bootstrap")) -}}
+      {{- include "kv-cluster.refuseNull" (dict "path" (printf "%s.%s" $.path $key) "value" $value) -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
 {{- end -}}
 
 {{- /*

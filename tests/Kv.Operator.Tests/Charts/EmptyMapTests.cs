@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Kv.Operator.Tests.Programs;
 using Kv.Sandbox.Json;
 using Kv.Testing;
@@ -13,6 +14,9 @@ public sealed class EmptyMapTests : IDisposable
     /// <summary>The maps whose defaults a null removes, so that it differs from leaving the map out.</summary>
     private static readonly string[] Removable =
         ["resources", "podSecurityContext", "securityContext", "dashboards.labels", "spec", "spec.storage"];
+
+    /// <summary>Matches the maps that say where a cluster's data comes from and goes to.</summary>
+    private const string Guarded = @"^spec\.(archive|snapshots|upgrade|bootstrap)(?!\.resources)";
 
     private readonly TempDirectory _folder = new();
 
@@ -33,7 +37,7 @@ public sealed class EmptyMapTests : IDisposable
         string omitted = ValuesOf(schema, "", depth, (_, _, _) => { }).ToJsonString();
         string nulls = ValuesOf(schema, "", depth, (parent, key, path) =>
         {
-            if (!Removable.Contains(path))
+            if (!Removable.Contains(path) && !Regex.IsMatch(path, Guarded))
                 parent[key] = null;
         }).ToJsonString();
 
@@ -46,7 +50,6 @@ public sealed class EmptyMapTests : IDisposable
     }
 
     [Theory]
-    [InlineData("spec: null", "{}")]
     [InlineData("spec: { storage: null }", """{"replicas":3}""")]
     [InlineData("spec: { storage: null, resources: { limits: null } }", """{"replicas":3,"resources":{}}""")]
     [InlineData(
@@ -64,10 +67,31 @@ public sealed class EmptyMapTests : IDisposable
 
     [Fact]
     public async Task The_notes_name_a_part_of_the_spec_that_a_null_has_removed() => Assert.Contains(
-        "NOTE: spec.archive is null",
-        await RunAsync(
-            "helm", "spec:\n  archive:\n    # keepFor: 14d", "install", "rel", ChartFiles.Cluster, "--dry-run=client"),
+        "NOTE: spec.repair is null",
+        await RunAsync("helm", "spec: { repair: null }", "install", "rel", ChartFiles.Cluster, "--dry-run=client"),
         StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("spec", "spec:\n  # replicas: 5")]
+    [InlineData("spec.archive", "spec:\n  archive:\n    # keepFor: 14d")]
+    [InlineData("spec.snapshots", "spec: { snapshots: null }")]
+    [InlineData("spec.snapshots.retention", "spec: { snapshots: { retention: null } }")]
+    [InlineData("spec.snapshots.destination.encryption", "spec: { snapshots: { destination: { encryption: null } } }")]
+    public async Task A_null_cannot_weaken_the_backups_of_the_production_values(string path, string values)
+    {
+        await File.WriteAllTextAsync(
+            _folder["site.yaml"],
+            "spec: { snapshots: { destination: { s3: { bucket: backups }, encryption: { recipients: [" +
+            $"age1{new string('q', 58)}] }} }} }} }}");
+        string production = Path.Combine(ChartFiles.Cluster, "values-production.yaml");
+        foreach (string program in Programs)
+        {
+            Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => RunAsync(
+                program, values, "template", "rel", ChartFiles.Cluster, "-f", production, "-f", _folder["site.yaml"]));
+
+            Assert.Contains($"{path} is null or has only comments", refusal.Message, StringComparison.Ordinal);
+        }
+    }
 
     [Fact]
     public async Task A_null_removes_the_defaults_of_a_map_that_goes_to_Kubernetes()
