@@ -48,11 +48,10 @@ internal sealed class OperatorRun(string kubeconfig, string space, params string
             RedirectStandardOutput = true,
             RedirectStandardError = true,
 
-            // As shipped, the operator optimizes all code at once, and collects garbage often to stay small. Neither
+            // As shipped, the operator compiles hot code again, and collects garbage often to stay small. Neither
             // pays off in a run of a minute. The size is hexadecimal.
             Environment =
             {
-                ["DOTNET_TieredCompilation"] = "1",
                 ["DOTNET_TC_CallCounting"] = "0",
                 ["DOTNET_GCGen0MaxBudget"] = "2000000",
             },
