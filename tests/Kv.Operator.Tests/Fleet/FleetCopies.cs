@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Etcdserverpb;
@@ -5,6 +6,7 @@ using Google.Protobuf;
 using k8s.Models;
 using Kv.Client;
 using Kv.Kubernetes.Json;
+using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Archives;
 using Kv.Operator.Clusters.Configuration;
@@ -45,7 +47,7 @@ internal sealed class FleetCopies(Uri store) : IDisposable
         bool bringsNamespace = copy.Number % FleetNames.PerNamespace == 0;
         IEnumerable<StoredText> wanted = bringsNamespace ? _originals : _originals.Where(IsOfCluster);
 
-        // The register is compressed, so a copy would keep the first cluster's KvUser, and revoke it as a deleted one.
+        // The register lists the first cluster's certificates, which a copy would revoke.
         wanted = wanted.Where(each => !each.Key.EndsWith(Names.IssuedCertificatesSuffix, StringComparison.Ordinal));
         var puts = new TxnRequest { Success = { Replace(wanted, words).Select(each => each.ToPut()) } };
         await new KV.KVClient(_channel).TxnAsync(puts);
@@ -65,8 +67,17 @@ internal sealed class FleetCopies(Uri store) : IDisposable
     {
         var any = new Regex(string.Join('|', words.Keys.Select(Regex.Escape)));
         string InCopy(string text) => any.Replace(text, word => words[word.Value]);
-        return [.. objects.Select(each => new StoredText(InCopy(each.Key), InCopy(each.Json)))];
+        return [.. objects.Select(each => new StoredText(InCopy(each.Key), InPacked(InCopy(each.Json), InCopy)))];
     }
+
+    /// <summary>Changes the compressed list of a cluster's snapshots in its Secret.</summary>
+    private static string InPacked(string json, Func<string, string> change) =>
+        Regex.Replace(json, """(?<=\.json\.gz":")[^"]+""", packed =>
+        {
+            byte[] list = PackedData.Unpack(Convert.FromBase64String(Regex.Unescape(packed.Value)));
+            string changed = change(Encoding.UTF8.GetString(list));
+            return Convert.ToBase64String(PackedData.Pack(Encoding.UTF8.GetBytes(changed)));
+        });
 
     private Dictionary<string, string> WordsOf(FleetNames copy)
     {

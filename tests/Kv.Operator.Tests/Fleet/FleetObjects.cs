@@ -3,8 +3,10 @@ using System.Text;
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
+using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Destinations;
+using Kv.Operator.Backups.Snapshots.Deletion;
 using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Reconciling;
@@ -87,6 +89,14 @@ internal sealed class FleetObjects(IKubernetesClient client)
             recorded.SetAnnotation(SnapshotNames.Record, SnapshotRecord.UpdateOf(stored));
             await client.PatchAsync(stored, recorded);
         }
+    }
+
+    /// <summary>Whether the operator has listed all of a cluster's snapshots in the Secret for them.</summary>
+    public async Task<bool> AreSnapshotsListedAsync(FleetNames names)
+    {
+        V1Secret? ledger = await client.GetAsync<V1Secret>(names.Cluster + Names.SnapshotFilesSuffix, names.Namespace);
+        return ledger is not null && SnapshotsKept ==
+            KubernetesJson.Deserialize<V1KvSnapshot[]>(PackedData.Unpack(ledger.Data[SnapshotLedger.Key])).Length;
     }
 
     private Task<V1Secret> CreateSecretAsync(string name, string space, params (string Key, string Value)[] data) =>

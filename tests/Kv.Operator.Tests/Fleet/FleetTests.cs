@@ -53,6 +53,7 @@ public sealed class FleetTests(ITestOutputHelper output) : IAsyncLifetime
         Report("Pod created again while it reads all clusters, s", await RepairAsync(Clusters - 1));
         await UntilAsync(running, "it has read all clusters", () => HasReadAllAsync(running));
         Report("Reading all clusters after a start, s", Stopwatch.GetElapsedTime(start).TotalSeconds);
+        Report("Its requests for each cluster", (await running.SumAsync(Requests) ?? 0) / Clusters);
 
         double perSecond = await MeasureRestAsync(running);
 
@@ -183,6 +184,9 @@ public sealed class FleetTests(ITestOutputHelper output) : IAsyncLifetime
         }
 
         await objects.AgeAsync(Assert.Single(await _client.ListAsync<V1KvSnapshot>()));
+        await using (var listing = new OperatorProcess(ConfigFile, MemoryLimit, "--leader-elect=false"))
+            await UntilAsync(listing, "it has listed the snapshots", () => objects.AreSnapshotsListedAsync(first));
+
         await objects.RecordExpiryOfCopiesAsync(first);
         using var copies = new FleetCopies(((EmbeddedApiServer)_api.Server).Store);
         await copies.ReadFirstAsync();

@@ -50,6 +50,14 @@ public sealed class LaggingObjects(MemoryApi api) : IClusterObjects
     public bool IsBudgetGone(string @namespace, string name) =>
         !All<V1PodDisruptionBudget>().Exists(each => each.Name() == name);
 
+    public k8s.IKubernetesObject<V1ObjectMeta>? FindCached(k8s.IKubernetesObject<V1ObjectMeta> desired) =>
+        desired switch
+        {
+            V1Service => All<V1Service>().Find(each => each.Name() == desired.Name()),
+            V1PodDisruptionBudget => All<V1PodDisruptionBudget>().Find(each => each.Name() == desired.Name()),
+            _ => null,
+        };
+
     public Task<bool?> CanGrowAsync(string? storageClass, CancellationToken cancellationToken) =>
         _live.CanGrowAsync(storageClass, cancellationToken);
 

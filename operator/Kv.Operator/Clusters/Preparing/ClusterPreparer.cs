@@ -29,7 +29,7 @@ internal sealed class ClusterPreparer(
     private readonly SpecCheck _spec = new(client, defaults);
     private readonly ClaimKeeper _claims = new(client);
     private readonly AuthorityKeeper _authority = new(client, cached);
-    private readonly SharedObjectsReconciler _sharedObjects = new(client);
+    private readonly SharedObjectsReconciler _sharedObjects = new(client, cached);
 
     /// <summary>Runs the first step of a reconcile pass. Decides which spec is in force, and creates or updates the
     /// objects that the members depend on, such as certificates and Services.</summary>

@@ -16,7 +16,7 @@ namespace Kv.Operator.Clusters.Preparing;
 
 /// <summary>Keeps a cluster's Services, PodDisruptionBudget and NetworkPolicy, with server-side apply. An object is
 /// applied again only if its desired state has changed, or if a watch shows that it was deleted.</summary>
-public sealed class SharedObjectsReconciler(IKubernetesClient client)
+public sealed class SharedObjectsReconciler(IKubernetesClient client, IClusterObjects cached)
 {
     /// <summary>Creates, updates or deletes the objects that all members share, so that they match the spec: the
     /// Services, the PodDisruptionBudget and the NetworkPolicy.</summary>
@@ -152,6 +152,19 @@ public sealed class SharedObjectsReconciler(IKubernetesClient client)
         if (state.Applied.TryGetValue(key, out string? last) && last == hash)
             return;
 
+        // After its start, the operator applies the objects of every cluster, and its new caches save a request for
+        // each of them.
+        bool isFirstRound = RoutineWork.IsCurrent && last is null;
+        bool isKnownToBeOurs = isFirstRound && cached.FindCached(desired) is { } known && IsOurs(known, desired);
+        if (!isKnownToBeOurs)
+            await RefuseForeignAsync(desired, cancellationToken);
+        await client.ApplyAsync(desired, Names.FieldManager, cancellationToken);
+        state.Applied[key] = hash;
+    }
+
+    private async Task RefuseForeignAsync<TEntity>(TEntity desired, CancellationToken cancellationToken)
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
+    {
         TEntity? existing = await client.GetAsync<TEntity>(desired.Name(), desired.Namespace(), cancellationToken);
         if (existing is not null && !IsOurs(existing, desired))
         {
@@ -160,13 +173,9 @@ public sealed class SharedObjectsReconciler(IKubernetesClient client)
                 $"The {EntityKind.Of<TEntity>().Kind} {desired.Name()} already exists and does not belong to this " +
                 "cluster. Delete it, or give the KvCluster another name.");
         }
-
-        await client.ApplyAsync(desired, Names.FieldManager, cancellationToken);
-        state.Applied[key] = hash;
     }
 
-    private static bool IsOurs<TEntity>(TEntity existing, TEntity desired)
-        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
+    private static bool IsOurs(IMetadata<V1ObjectMeta> existing, IMetadata<V1ObjectMeta> desired) =>
         existing.GetAnnotation(Names.ClusterUid) == desired.GetAnnotation(Names.ClusterUid);
 
     private static string KeyOf<TEntity>(string name) => $"{typeof(TEntity).Name}/{name}";

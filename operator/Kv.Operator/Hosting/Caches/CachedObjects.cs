@@ -116,6 +116,14 @@ public sealed class CachedObjects : IClusterObjects
 
     public bool IsBudgetGone(string @namespace, string name) => _budgets.Get(new ObjectKey(@namespace, name)) is null;
 
+    public k8s.IKubernetesObject<V1ObjectMeta>? FindCached(k8s.IKubernetesObject<V1ObjectMeta> desired) =>
+        desired switch
+        {
+            V1Service => _services.Get(ObjectKey.Of(desired)),
+            V1PodDisruptionBudget => _budgets.Get(ObjectKey.Of(desired)),
+            _ => null,
+        };
+
     /// <summary>Whether a storage class allows volume expansion; null if that cannot be determined. The answer is
     /// remembered for a minute, to save requests to the API server.</summary>
     public async Task<bool?> CanGrowAsync(string? storageClass, CancellationToken cancellationToken)

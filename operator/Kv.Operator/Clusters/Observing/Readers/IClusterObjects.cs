@@ -25,6 +25,10 @@ public interface IClusterObjects
     /// <summary>Whether the operator's PodDisruptionBudget with this name is known to be missing.</summary>
     bool IsBudgetGone(string @namespace, string name);
 
+    /// <summary>Returns the cached Service or PodDisruptionBudget with the name of the given object, of which only the
+    /// metadata is known. Returns null if no cache has it.</summary>
+    k8s.IKubernetesObject<V1ObjectMeta>? FindCached(k8s.IKubernetesObject<V1ObjectMeta> desired);
+
     /// <summary>Whether a storage class allows volume expansion. The result is null if the class does not exist, or if
     /// the operator may not read it.</summary>
     Task<bool?> CanGrowAsync(string? storageClass, CancellationToken cancellationToken);

@@ -35,6 +35,8 @@ public sealed class LiveObjects(IKubernetesClient client) : IClusterObjects
 
     public bool IsBudgetGone(string @namespace, string name) => false;
 
+    public k8s.IKubernetesObject<V1ObjectMeta>? FindCached(k8s.IKubernetesObject<V1ObjectMeta> desired) => null;
+
     /// <summary>Whether a storage class allows volume expansion. The result is null if the class does not exist, or if
     /// the operator may not read it.</summary>
     /// <param name="storageClass">The name of the class; null for the Kubernetes cluster's default class.</param>
