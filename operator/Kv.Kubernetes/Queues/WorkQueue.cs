@@ -75,13 +75,15 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
     public void Add(TKey key) => Add(key, isRoutine: false);
 
     /// <summary>Adds a key as urgent, and puts it before all other keys. If a worker is processing the key now, the key
-    /// is queued again later without that priority.</summary>
+    /// gets that place when the worker is done.</summary>
     public void AddFirst(TKey key)
     {
         lock (_lock)
         {
             Add(key);
-            if (_dirty[key] is { List: not null } waiting)
+            LinkedListNode<Entry> waiting = _dirty[key];
+            waiting.Value = waiting.Value with { IsFirst = true };
+            if (waiting.List is not null)
             {
                 _urgent.Remove(waiting);
                 _urgent.AddFirst(waiting);
@@ -227,7 +229,10 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
 
     private void Enqueue(LinkedListNode<Entry> node)
     {
-        (node.Value.IsRoutine ? _routine : _urgent).AddLast(node);
+        if (node.Value.IsFirst)
+            _urgent.AddFirst(node);
+        else
+            (node.Value.IsRoutine ? _routine : _urgent).AddLast(node);
         _available.Release();
     }
 
@@ -268,5 +273,5 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
 
     /// <summary>A key in the queue, or a key that a worker is processing.</summary>
     /// <param name="Since">The timestamp at which the key was added, or at which the work on the key began.</param>
-    private readonly record struct Entry(TKey Key, long Since, bool IsRoutine);
+    private readonly record struct Entry(TKey Key, long Since, bool IsRoutine, bool IsFirst = false);
 }

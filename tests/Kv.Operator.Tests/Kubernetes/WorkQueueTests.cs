@@ -99,6 +99,19 @@ public sealed class WorkQueueTests : IDisposable
     }
 
     [Fact]
+    public async Task A_key_that_is_put_first_during_its_work_gets_that_place_afterwards()
+    {
+        _queue.Add("lost a pod");
+        await TakeAsync();
+        _queue.Add("hung");
+
+        _queue.AddFirst("lost a pod");
+        _queue.Done("lost a pod");
+
+        Assert.Equal(["lost a pod", "hung"], [await TakeAsync(), await TakeAsync()]);
+    }
+
+    [Fact]
     public async Task Urgent_keys_cannot_starve_routine_ones()
     {
         _queue.AddRoutine("first");
