@@ -9,18 +9,24 @@
 {{- end -}}
 
 {{- /*
-A null removes what an earlier values file has set, and a map with only comments is null. That must not end the backups
-or their encryption by accident. Only a destination's stores may be null, so that one store can replace another.
+A null removes what an earlier values file has set, and a map with only comments is null. That must not weaken the
+backups, the security or the storage by accident. A destination's stores may be null, so that one can replace another.
 */ -}}
 {{- define "kv-cluster.refuseNull" -}}
 {{- if kindIs "invalid" .value -}}
   {{- fail (printf "%s is null or has only comments, which would remove what an earlier values file has set there. Delete the line, or write {}." .path) -}}
+{{- else if kindIs "slice" .value -}}
+  {{- range $index, $item := .value -}}
+    {{- include "kv-cluster.refuseNull" (dict "path" (printf "%s[%d]" $.path $index) "value" $item) -}}
+  {{- end -}}
 {{- else if kindIs "map" .value -}}
-  {{- $isTop := eq .path "spec" -}}
-  {{- range $key, $value := omit .value "s3" "gcs" "azure" "persistentVolumeClaim" "resources" -}}
-    {{- if or (not $isTop) (has $key (list "archive" "snapshots" "upgrade" "standby" "bootstrap")) -}}
-      {{- include "kv-cluster.refuseNull" (dict "path" (printf "%s.%s" $.path $key) "value" $value) -}}
-    {{- end -}}
+  {{- $guarded := omit .value "s3" "gcs" "azure" "persistentVolumeClaim" "resources" -}}
+  {{- if eq .path "spec" -}}
+    {{- $guarded = pick .value "archive" "snapshots" "upgrade" "standby" "bootstrap" "auth" "tls" "networkPolicy" "compaction" -}}
+    {{- $_ := set $guarded "storage" (.value.storage | default dict) -}}
+  {{- end -}}
+  {{- range $key, $value := $guarded -}}
+    {{- include "kv-cluster.refuseNull" (dict "path" (printf "%s.%s" $.path $key) "value" $value) -}}
   {{- end -}}
 {{- end -}}
 {{- end -}}

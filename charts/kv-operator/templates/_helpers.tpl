@@ -1,18 +1,22 @@
 {{- /*
 Puts back the defaults of each map that the user's values set to null, as happens when all its entries are commented
-out. Helm removes such a map with its defaults. Every template file includes this first, and it prints nothing.
+out. Helm removes such a map with its defaults, and with what an earlier values file has set. So a null is refused where
+the defaults would give more rights, or pull from another registry. Every template file includes this first.
 */ -}}
 {{- define "kv-operator.restoreDefaults" -}}
-{{- include "kv-operator.restoreMaps" (dict "values" .Values "defaults" (.Files.Get "files/defaults.yaml" | fromYaml)) -}}
+{{- include "kv-operator.restoreMaps" (dict "path" "" "values" .Values "defaults" (.Files.Get "files/defaults.yaml" | fromYaml)) -}}
 {{- end -}}
 
 {{- /* The omitted maps go to Kubernetes as they are, and null is the only way to remove their defaults. */ -}}
 {{- define "kv-operator.restoreMaps" -}}
 {{- $values := .values -}}
 {{- range $key, $default := omit .defaults "resources" "podSecurityContext" "securityContext" "labels" -}}
+  {{- $path := print $.path $key -}}
   {{- if kindIs "map" $default -}}
     {{- if kindIs "map" (get $values $key) -}}
-      {{- include "kv-operator.restoreMaps" (dict "values" (get $values $key) "defaults" $default) -}}
+      {{- include "kv-operator.restoreMaps" (dict "path" (print $path ".") "values" (get $values $key) "defaults" $default) -}}
+    {{- else if has $path (list "image" "members" "rbac" "networkPolicy" "networkPolicy.egress") -}}
+      {{- fail (printf "%s is null or has only comments, which would remove what an earlier values file has set there. Delete the line, or write {}." $path) -}}
     {{- else -}}
       {{- $_ := set $values $key $default -}}
     {{- end -}}

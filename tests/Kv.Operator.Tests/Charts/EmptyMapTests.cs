@@ -15,8 +15,10 @@ public sealed class EmptyMapTests : IDisposable
     private static readonly string[] Removable =
         ["resources", "podSecurityContext", "securityContext", "dashboards.labels", "spec", "spec.storage"];
 
-    /// <summary>Matches the maps that say where a cluster's data comes from and goes to.</summary>
-    private const string Guarded = @"^spec\.(archive|snapshots|upgrade|bootstrap)(?!\.resources)";
+    /// <summary>Matches the maps for which a null is refused, because it could weaken the backups or the security.
+    /// </summary>
+    private const string Guarded = @"^(image|members|rbac|networkPolicy)\b|^spec\.storage\.|" +
+        @"^spec\.(archive|snapshots|upgrade|bootstrap|auth|tls|networkPolicy|compaction)(?!\.resources)";
 
     private readonly TempDirectory _folder = new();
 
@@ -52,9 +54,6 @@ public sealed class EmptyMapTests : IDisposable
     [Theory]
     [InlineData("spec: { storage: null }", """{"replicas":3}""")]
     [InlineData("spec: { storage: null, resources: { limits: null } }", """{"replicas":3,"resources":{}}""")]
-    [InlineData(
-        "spec: { storage: null, networkPolicy: { clientsFrom: [{ namespaceName: shop, podLabels: null }] } }",
-        """{"networkPolicy":{"clientsFrom":[{"namespaceName":"shop"}]},"replicas":3}""")]
     public async Task A_null_map_is_left_out_of_the_spec(string values, string spec)
     {
         foreach (string program in Programs)
@@ -77,7 +76,13 @@ public sealed class EmptyMapTests : IDisposable
     [InlineData("spec.snapshots", "spec: { snapshots: null }")]
     [InlineData("spec.snapshots.retention", "spec: { snapshots: { retention: null } }")]
     [InlineData("spec.snapshots.destination.encryption", "spec: { snapshots: { destination: { encryption: null } } }")]
-    public async Task A_null_cannot_weaken_the_backups_of_the_production_values(string path, string values)
+    [InlineData("spec.auth", "spec: { auth: null }")]
+    [InlineData("spec.tls.client", "spec: { tls: { client: null } }")]
+    [InlineData("spec.storage.retention", "spec: { storage: { retention: null } }")]
+    [InlineData(
+        "spec.networkPolicy.clientsFrom[0].podLabels",
+        "spec: { networkPolicy: { clientsFrom: [{ namespaceName: shop, podLabels: null }] } }")]
+    public async Task A_null_cannot_weaken_the_production_values(string path, string values)
     {
         await File.WriteAllTextAsync(
             _folder["site.yaml"],
@@ -90,6 +95,22 @@ public sealed class EmptyMapTests : IDisposable
                 program, values, "template", "rel", ChartFiles.Cluster, "-f", production, "-f", _folder["site.yaml"]));
 
             Assert.Contains($"{path} is null or has only comments", refusal.Message, StringComparison.Ordinal);
+        }
+    }
+
+    [Theory]
+    [InlineData("image")]
+    [InlineData("members")]
+    [InlineData("rbac")]
+    [InlineData("networkPolicy")]
+    public async Task A_null_cannot_bring_back_the_operators_wider_defaults(string key)
+    {
+        foreach (string program in Programs)
+        {
+            Exception refusal =
+                await Assert.ThrowsAnyAsync<Exception>(() => RenderAsync(program, ChartFiles.Operator, $"{key}:"));
+
+            Assert.Contains($"{key} is null or has only comments", refusal.Message, StringComparison.Ordinal);
         }
     }
 
