@@ -21,6 +21,8 @@ internal sealed class AuthGrpcService(
     ResponseHeaders headers,
     UserLogins logins) : Auth.AuthBase
 {
+    private const int GrantAttemptsMax = 10;
+
     // The length of a bcrypt hash in Base64.
     private const int LoggedHashLength = 80;
 
@@ -199,8 +201,18 @@ internal sealed class AuthGrpcService(
         using OneAtATime.Exit exit = await _changingPermissions.EnterAsync(context.CancellationToken);
         auth.TryGetRole(request.Name, out Role? role);
         using AuthRoom.Reservation reserved = room.Reserve(GrowthOf(role, request.Perm));
-        await LogStepsAsync(PermissionPlan.ForGrant(role, request), caller);
-        return new AuthRoleGrantPermissionResponse { Header = headers.Now() };
+        for (int attempt = 0; attempt < GrantAttemptsMax; attempt++)
+        {
+            await LogStepsAsync(PermissionPlan.ForGrant(role, request), caller);
+
+            // The steps of a grant through another member can come between these, and leave both types. The grant
+            // that ends last always sees that.
+            if (!auth.TryGetRole(request.Name, out role) || !RolePermissions.HasSeveralTypes(role, request.Perm))
+                return new AuthRoleGrantPermissionResponse { Header = headers.Now() };
+        }
+
+        throw new RpcException(new Status(
+            StatusCode.Aborted, "etcdserver: other grants keep changing this permission; repeat the grant"));
     }
 
     public override async Task<AuthRoleRevokePermissionResponse> RoleRevokePermission(

@@ -252,7 +252,7 @@ internal static partial class Log
 
     [LoggerMessage(
         LogLevel.Warning,
-        "a grant through etcd or an earlier release has left the role with a right that it was meant to take away; "
+        "a grant has left the role with a right that it was meant to take away; if the role still has that right, "
         + "repeat the grant through this member")]
     public static partial void KeptUnintendedRight(ILogger log, string roleName);
 

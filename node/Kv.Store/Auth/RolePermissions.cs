@@ -11,6 +11,9 @@ public static class RolePermissions
     public static bool HasRangeOf(this Permission permission, Permission other) =>
         permission.Key == other.Key && permission.RangeEnd == other.RangeEnd;
 
+    public static bool HasSeveralTypes(Role role, Permission range) =>
+        role.KeyPermission.Where(held => held.HasRangeOf(range)).DistinctBy(held => held.PermType).Count() > 1;
+
     public static KeyRights RightsOf(Permission permission) => permission.PermType switch
     {
         PermissionType.Read => KeyRights.Read,
