@@ -16,6 +16,10 @@ internal sealed record EndpointAddress(Uri Url, EndPoint Socket)
             [("unix" or "unixs") and var name, var path] => (name, path),
             _ => ("", text),
         };
+
+        // A mistyped "https" must not lead to plain text.
+        if (scheme is not ("" or "http" or "https" or "unix" or "unixs"))
+            throw Invalid(text);
         string protocol = scheme is "https" or "unixs" || (prefersTls && scheme != "http") ? "https" : "http";
         try
         {
@@ -32,10 +36,12 @@ internal sealed record EndpointAddress(Uri Url, EndPoint Socket)
         }
         catch (Exception failure) when (failure is UriFormatException or ArgumentException)
         {
-            throw new CommandException(
-                ExitCode.BadConnection, $"invalid endpoint \"{text}\": expected HOST:PORT, a URL or unix://PATH");
+            throw Invalid(text);
         }
     }
+
+    private static CommandException Invalid(string text) =>
+        new(ExitCode.BadConnection, $"invalid endpoint \"{text}\": expected HOST:PORT, a URL or unix://PATH");
 
     // Go accepts ":2379", and brackets around any host, as in kubeadm's "[127.0.0.1]:2379".
     private static string Normalize(string authority) => authority.Split(']', 2) switch

@@ -92,7 +92,8 @@ internal static class GoString
         {
             if (rest[0] == '"')
             {
-                words.Add(TakeQuoted(ref rest) ?? throw new CommandException(ExitCode.InvalidInput, "invalid syntax"));
+                words.Add(TakeQuoted(ref rest) ?? throw new CommandException(
+                    ExitCode.InvalidInput, $"invalid syntax: a quote is not closed, or an escape is wrong: {line}"));
                 continue;
             }
 

@@ -28,6 +28,14 @@ public sealed class CtlFirstCallTests
         Assert.NotEqual(before, await ReadCheckCountAsync(node));
     }
 
+    [Fact]
+    public async Task A_mistyped_scheme_does_not_fall_back_to_plain_text()
+    {
+        ProgramRun run = await TryAsync($"htps://{Loopback.NextAddress()}", $"put {Key} 1");
+
+        Assert.StartsWith("Error: invalid endpoint \"htps://", run.Errors);
+    }
+
     [Theory]
     [InlineData("", "no response")]
     [InlineData("HTTP/1.1 400 Bad Request\r\n\r\n", "does not answer in gRPC")]
