@@ -12,12 +12,16 @@ internal sealed class AuthRoom(AuthStore auth)
 
     // What the requests that are still on their way through the log will add.
     private long _reservedBytes;
+    private long _refused;
 
     /// <summary>If set, nothing may be added while the memory is full.</summary>
     public CallBudget? Memory { get; init; }
 
     /// <summary>The limit for <see cref="AuthStore.Bytes"/>.</summary>
     public long BytesMax { get; set; } = long.MaxValue;
+
+    /// <summary>How many requests were refused because of <see cref="BytesMax"/>.</summary>
+    public long Refused => Interlocked.Read(ref _refused);
 
     /// <summary>Reserves room for a request until it has been applied, or throws. A request that adds nothing always
     /// passes, so a full member can still take a right away or replace a password.</summary>
@@ -30,6 +34,7 @@ internal sealed class AuthRoom(AuthStore auth)
         if (Interlocked.Add(ref _reservedBytes, bytes) + auth.Bytes <= BytesMax)
             return new Reservation(this, bytes);
         Release(bytes);
+        Interlocked.Increment(ref _refused);
         throw new RpcException(new Status(StatusCode.ResourceExhausted, Refusal));
     }
 

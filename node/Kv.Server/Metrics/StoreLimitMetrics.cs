@@ -12,6 +12,8 @@ public sealed class StoreLimitMetrics
         LeaseKeys = registry.Gauge("kv_node_lease_keys", "Keys on the largest lease.");
         LeaseKeysMax = registry.Gauge("kv_node_lease_keys_max", "Limit on the keys of one lease.");
         WatchersMax = registry.Gauge("kv_node_watchers_max", "Limit on watchers.");
+        AuthBytes = registry.Gauge("kv_node_auth_bytes", "Size of the users, roles and permissions.");
+        AuthBytesMax = registry.Gauge("kv_node_auth_bytes_max", "Limit on the size of users, roles and permissions.");
         Refused = registry.CounterFamily(
             "kv_node_store_refused_total", "Requests refused because of a limit of the store, by reason.", "reason");
     }
@@ -27,6 +29,10 @@ public sealed class StoreLimitMetrics
     public Gauge LeaseKeysMax { get; }
 
     public Gauge WatchersMax { get; }
+
+    public Gauge AuthBytes { get; }
+
+    public Gauge AuthBytesMax { get; }
 
     public ScalarFamily<Counter> Refused { get; }
 }

@@ -48,6 +48,13 @@ internal static class NodeGauges
         metrics.Refused.With("watchers").ReadFrom(() => hub.Counters.Refused);
     }
 
+    public static void ConnectAuthLimit(StoreLimitMetrics metrics, AuthStore auth, AuthRoom room)
+    {
+        metrics.AuthBytes.ReadFrom(() => auth.Bytes);
+        metrics.AuthBytesMax.ReadFrom(() => room.BytesMax);
+        metrics.Refused.With("auth").ReadFrom(() => room.Refused);
+    }
+
     private static void ConnectReplica(ServerMetrics metrics, ReplicaView view)
     {
         metrics.Role.HasLeader.ReadFrom(() => view.Leader == NodeId.None ? 0 : 1);

@@ -233,6 +233,7 @@ internal sealed class NodeServices : IDisposable
     {
         var room = new AuthRoom(_member.Store.Auth) { Memory = Budget };
         HeapLimit.Follow(bytes => room.BytesMax = MemoryLimits.AuthBytesMax(bytes));
+        NodeGauges.ConnectAuthLimit(_diagnostics.Metrics.StoreLimits, _member.Store.Auth, room);
         return room;
     }
 

@@ -55,7 +55,7 @@ public sealed class MetricParityTests
         "kv_node_file_checked_in_cache", "kv_node_wal_rewrites_total", "kv_node_snapshot_progress_bytes_total",
         "kv_node_memory_budget_bytes", "kv_node_memory_budget_waiting",
         "kv_node_memory_full", "kv_node_store_refused_total", "kv_node_leases", "kv_node_lease_keys",
-        "kv_node_audit_dropped_total", "kv_node_quota_file_invalid", "kv_node_prefix_",
+        "kv_node_audit_dropped_total", "kv_node_quota_file_invalid", "kv_node_prefix_", "kv_node_auth_bytes",
     ];
 
     [Fact]

@@ -29,6 +29,7 @@ public sealed class AuthRoomTests
 
         RpcException refusal = await Assert.ThrowsAsync<RpcException>(() => call.WaitAsync(Eventually.Deadline));
         Assert.Equal(StatusCode.ResourceExhausted, refusal.StatusCode);
+        Assert.Equal(isMemoryFull ? 0 : 1, server.AuthRoom.Refused);
     }
 
     [Theory]
