@@ -68,8 +68,9 @@ public interface IPeerMember
 
     /// <summary>Handles a TTL query forwarded by a follower. It fails like <see cref="KeepAliveAsync"/>, and also with
     /// 500 if this member loses leadership during the call. The result has no keys.</summary>
+    /// <param name="readIndex">The read index that the follower has obtained for the query, or 0.</param>
     ValueTask<PeerResult<LeaseTimeToLiveResponse>> TimeToLiveAsync(
-        LeaseTimeToLiveRequest request, CancellationToken cancellationToken);
+        LeaseTimeToLiveRequest request, ulong readIndex, CancellationToken cancellationToken);
 
     /// <summary>Waits until the list fits into the reservation, and returns the keys of a lease.</summary>
     ValueTask<byte[][]> ListLeaseKeysAsync(long lease, Reservation memory, CancellationToken cancellationToken);

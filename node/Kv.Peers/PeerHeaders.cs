@@ -31,6 +31,10 @@ internal static class PeerHeaders
     /// <c>MEMBER=PROCESS,...</c>.</summary>
     public const string ConfirmedProcesses = "X-Confirmed-Processes";
 
+    /// <summary>Sent with a forwarded TimeToLive: the read index that the follower has obtained for it, in hexadecimal.
+    /// etcd neither sends nor reads it.</summary>
+    public const string ReadIndex = "X-Read-Index";
+
     /// <summary>The oldest cluster version that this server supports.</summary>
     public const string OldestCluster = "3.0.0";
 
@@ -43,6 +47,10 @@ internal static class PeerHeaders
         id = new NodeId(value);
         return isId;
     }
+
+    /// <summary>Returns 0 if the request has no valid <see cref="ReadIndex"/>.</summary>
+    public static ulong ReadIndexOf(IHeaderDictionary headers) =>
+        TryParseId(headers[ReadIndex].ToString(), out NodeId number) ? number.Value : 0;
 
     public static string ToText(ulong id) => id.ToString("x", CultureInfo.InvariantCulture);
 

@@ -50,8 +50,8 @@ internal sealed class PeerLeaseHandler(IPeerMember member)
             return null;
         }
 
-        PeerResult<LeaseTimeToLiveResponse> answer =
-            await member.TimeToLiveAsync(request.LeaseTimeToLiveRequest, call.CancellationToken);
+        PeerResult<LeaseTimeToLiveResponse> answer = await member.TimeToLiveAsync(
+            request.LeaseTimeToLiveRequest, PeerHeaders.ReadIndexOf(call.RequestHeaders), call.CancellationToken);
         if (answer.IsRefused)
             return PlainResponse.Refuse(answer.Status, answer.Error);
         LeaseTimeToLiveResponse life = answer.Value!;

@@ -152,8 +152,9 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, Task<SslClient
     /// <summary>Renews a lease on the leader and returns its TTL in seconds.</summary>
     public async Task<PeerResult<long>> KeepAliveAsync(Uri leader, long lease, CancellationToken cancellationToken)
     {
+        using HttpRequestMessage request = Create(HttpMethod.Post, leader, "/leases");
         (byte[]? body, PeerResult<long> refusal) = await PostAsync<long>(
-            leader, "/leases", new LeaseKeepAliveRequest { ID = lease }, cancellationToken);
+            request, new LeaseKeepAliveRequest { ID = lease }, cancellationToken);
         return body is null ? refusal : PeerResult.Of(Parse(body, LeaseKeepAliveResponse.Parser).TTL);
     }
 
@@ -168,10 +169,12 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, Task<SslClient
     }
 
     public async Task<PeerResult<LeaseTimeToLiveResponse>> TimeToLiveAsync(
-        Uri leader, LeaseTimeToLiveRequest asked, CancellationToken cancellationToken)
+        Uri leader, LeaseTimeToLiveRequest asked, ulong readIndex, CancellationToken cancellationToken)
     {
+        using HttpRequestMessage request = Create(HttpMethod.Post, leader, "/leases/internal");
+        request.Headers.TryAddWithoutValidation(PeerHeaders.ReadIndex, PeerHeaders.ToText(readIndex));
         (byte[]? body, PeerResult<LeaseTimeToLiveResponse> refusal) = await PostAsync<LeaseTimeToLiveResponse>(
-            leader, "/leases/internal", new LeaseInternalRequest { LeaseTimeToLiveRequest = asked }, cancellationToken);
+            request, new LeaseInternalRequest { LeaseTimeToLiveRequest = asked }, cancellationToken);
         if (body is null)
             return refusal;
         return Parse(body, LeaseInternalResponse.Parser).LeaseTimeToLiveResponse is { } life
@@ -225,9 +228,8 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, Task<SslClient
     }
 
     private async Task<(byte[]? Body, PeerResult<T> Refusal)> PostAsync<T>(
-        Uri peer, string path, IMessage message, CancellationToken cancellationToken)
+        HttpRequestMessage request, IMessage message, CancellationToken cancellationToken)
     {
-        using HttpRequestMessage request = Create(HttpMethod.Post, peer, path);
         request.Content = new ByteArrayContent(message.ToByteArray());
         request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/protobuf");
         using HttpResponseMessage response = await _http.SendAsync(request, cancellationToken);

@@ -70,6 +70,10 @@ public sealed class ReplicaView
 
     public LeaderRank Rank { get; internal set; } = new(priority: 0);
 
+    /// <summary>Whether this member can serve a read for which another member has obtained the read index, without a
+    /// round of its own. The index is 0 if the other member has none.</summary>
+    public bool Covers(ulong readIndex) => readIndex != 0 && Applied >= readIndex;
+
     internal static bool IsLoneVoter(RaftNode raft) =>
         raft.Conf is { IsJoint: false, Voters: [var voter] } && voter == raft.Id;
 

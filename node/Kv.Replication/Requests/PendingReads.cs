@@ -27,6 +27,7 @@ internal sealed class PendingReads(RequestIds ids, int ticksMax, int retryTicks)
         if (_asked is not { } batch || batch.Context != state.Context)
             return; // a response to an abandoned request
         _asked = null;
+        batch.Index = state.Index;
         if (batch.IsProofOnly || applied >= state.Index)
             batch.Finish(ReadOutcome.Confirmed);
         else

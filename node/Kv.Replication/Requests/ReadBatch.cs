@@ -19,6 +19,9 @@ public sealed class ReadBatch
     /// </summary>
     public bool IsProofOnly { get; init; }
 
+    /// <summary>The read index. Read it only after the round has been confirmed.</summary>
+    public ulong Index { get; internal set; }
+
     /// <summary>The ID of the ReadIndex request; zero until the round starts.</summary>
     internal ulong Context
     {

@@ -142,9 +142,9 @@ internal sealed class LeaseGrpcService(
     {
         LeaseTimeToLiveRequest request = Parse(message);
         Caller caller = authorizer.RequireUser(call);
-        await reads.ConfirmAsync();
+        ulong readIndex = await reads.ObtainIndexAsync();
         call.CancellationToken.ThrowIfCancellationRequested();
-        LeaseTimeToLiveResponse life = await ttlHandler.TimeToLiveAsync(request.ID, call);
+        LeaseTimeToLiveResponse life = await ttlHandler.TimeToLiveAsync(request.ID, readIndex, call);
         byte[][] keys = [];
         if (request.Keys && life.TTL >= 0)
         {

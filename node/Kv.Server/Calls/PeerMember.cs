@@ -133,8 +133,8 @@ internal sealed class PeerMember(
     public ValueTask<long[]> KeepAllAliveAsync(long[] leases) => Services.Leases.RenewAllForPeerAsync(leases);
 
     public ValueTask<PeerResult<LeaseTimeToLiveResponse>> TimeToLiveAsync(
-        LeaseTimeToLiveRequest request, CancellationToken cancellationToken) =>
-        Services.Leases.TimeToLiveForPeerAsync(request);
+        LeaseTimeToLiveRequest request, ulong readIndex, CancellationToken cancellationToken) =>
+        Services.Leases.TimeToLiveForPeerAsync(request, readIndex);
 
     public async ValueTask<byte[][]> ListLeaseKeysAsync(
         long lease, Reservation memory, CancellationToken cancellationToken)

@@ -26,6 +26,19 @@ internal sealed class LinearizableReads(
     /// that cannot be confirmed.</summary>
     public ValueTask ConfirmAsync() => view.ReadsLocally ? ValueTask.CompletedTask : WaitAsync(Join());
 
+    /// <summary>Like <see cref="ConfirmAsync"/>, and returns the read index, or 0 if no round was needed.</summary>
+    public async ValueTask<ulong> ObtainIndexAsync()
+    {
+        if (view.ReadsLocally)
+            return 0;
+        ReadRound round = Join();
+        await WaitAsync(round);
+        return round.Batch.Index;
+    }
+
+    /// <inheritdoc cref="ReplicaView.Covers"/>
+    public bool Covers(ulong readIndex) => view.Covers(readIndex);
+
     /// <summary>Maps the outcome of a round to the error returned to its readers.</summary>
     public static KvError ErrorOf(ReadOutcome outcome) => outcome switch
     {

@@ -64,7 +64,8 @@ internal sealed class LeaseTtlHandler(
     }
 
     /// <summary>Returns a lease's remaining TTL, without its keys. The TTL is -1 if the lease does not exist.</summary>
-    public async Task<LeaseTimeToLiveResponse> TimeToLiveAsync(long id, ServerCallContext call)
+    /// <param name="readIndex">The read index that this member has obtained for the call.</param>
+    public async Task<LeaseTimeToLiveResponse> TimeToLiveAsync(long id, ulong readIndex, ServerCallContext call)
     {
         var request = new LeaseTimeToLiveRequest { ID = id };
         if (IsPrimary || log.IsSealed)
@@ -72,14 +73,15 @@ internal sealed class LeaseTtlHandler(
         return await leader.AskAsync(
             () => Task.FromResult<LeaseTimeToLiveResponse?>(IsPrimary ? TimeToLiveHere(request) : null),
             async (url, cancellationToken) =>
-                ToLife(request, await leader.Peers.TimeToLiveAsync(url, request, cancellationToken)),
+                ToLife(request, await leader.Peers.TimeToLiveAsync(url, request, readIndex, cancellationToken)),
             call);
     }
 
+    /// <summary>Answers a follower's query. DESIGN.md explains why the follower's read index is enough.</summary>
     public async ValueTask<PeerResult<LeaseTimeToLiveResponse>> TimeToLiveForPeerAsync(
-        LeaseTimeToLiveRequest request)
+        LeaseTimeToLiveRequest request, ulong readIndex)
     {
-        if (!await IsCaughtUpAsync())
+        if (!reads.Covers(readIndex) && !await IsCaughtUpAsync())
             return PeerResult.Refuse<LeaseTimeToLiveResponse>(Late, Behind);
         if (!IsPrimary)
             return PeerResult.Refuse<LeaseTimeToLiveResponse>(Demoted, NotPrimary);

@@ -83,7 +83,7 @@ internal sealed class CallServer : IAsyncDisposable
         ExpiryTracker = new LeaseExpiryTracker(store.Leases, Time, new LeaseExpiryOptions());
         var leader = new LeaderForwarder(view, store.Members, peers: null!, Time, Eventually.Deadline); // unused
         var proof = new LeadershipProof(view, Time, ElectionTimeout);
-        var ttlHandler = new LeaseTtlHandler(ExpiryTracker, log, new LeadershipVerifier(_inbox, proof), Reads, leader);
+        TtlHandler = new LeaseTtlHandler(ExpiryTracker, log, new LeadershipVerifier(_inbox, proof), Reads, leader);
 
         _server = new GrpcServer(new GrpcServerOptions
         {
@@ -100,7 +100,7 @@ internal sealed class CallServer : IAsyncDisposable
         var maintenance = new StoreMaintenance(store, new InlineLane(), pacer, diagnostics);
         _server.Add(new KvCompactHandler(log, maintenance, authorizer, headers).Bind());
         var leases =
-            new LeaseGrpcService(store.Leases, ExpiryTracker, ttlHandler, log, quota, Reads, authorizer, headers);
+            new LeaseGrpcService(store.Leases, ExpiryTracker, TtlHandler, log, quota, Reads, authorizer, headers);
         leases.AddTo(_server);
         AuthRoom = new AuthRoom(store.Auth) { Memory = budget };
         _server.Add(Auth.BindService(new AuthGrpcService(
@@ -119,6 +119,8 @@ internal sealed class CallServer : IAsyncDisposable
     public ApplyHarness World { get; } = new();
 
     public LinearizableReads Reads { get; }
+
+    public LeaseTtlHandler TtlHandler { get; }
 
     public AuthRoom AuthRoom { get; }
 

@@ -15,8 +15,10 @@ public sealed class PeerClientTests
         await using PeerNode leader = await PeerNode.StartAsync(1);
         leader.LeaseKeys = [.. Enumerable.Range(1, 1000).Select(length => new byte[length])];
         using var client = new PeerClient(PeerNode.WaitTimeout, tls: null);
+        var url = new Uri(leader.Url);
 
-        var life = (await client.TimeToLiveAsync(new Uri(leader.Url), new() { ID = 7, Keys = true }, default)).Value!;
+        var life = (await client.TimeToLiveAsync(url, new() { ID = 7, Keys = true }, readIndex: 0xAB, default)).Value!;
+        Assert.Equal(0xABUL, leader.LastReadIndex);
         Assert.Equal((7, 7), (life.ID, life.GrantedTTL));
         Assert.Equal(Enumerable.Range(1, 1000), life.Keys.Select(key => key.Length));
     }

@@ -82,6 +82,8 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
 
     public ConcurrentDictionary<NodeId, bool> Removed { get; } = new();
 
+    public ulong LastReadIndex { get; private set; }
+
     public byte[][] LeaseKeys { get; set; } = [];
 
     public Func<long, PeerResult<long>> KeepAlive { get; set; } = lease => PeerResult.Of(lease);
@@ -222,8 +224,9 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
         ValueTask.FromResult(Array.ConvertAll(leases, lease => KeepAlive(lease).Value));
 
     ValueTask<PeerResult<LeaseTimeToLiveResponse>> IPeerMember.TimeToLiveAsync(
-        LeaseTimeToLiveRequest request, CancellationToken cancellationToken)
+        LeaseTimeToLiveRequest request, ulong readIndex, CancellationToken cancellationToken)
     {
+        LastReadIndex = readIndex;
         PeerResult<long> life = KeepAlive(request.ID);
         return ValueTask.FromResult(life.IsRefused
             ? PeerResult.Refuse<LeaseTimeToLiveResponse>(life.Status, life.Error)

@@ -52,7 +52,7 @@ public sealed class SecondProcessTests
 
         client.IdentifyAs(copy.Transport);
         await Assert.ThrowsAsync<HttpRequestException>(() => client.KeepAliveAsync(url, 7, default));
-        await Assert.ThrowsAsync<HttpRequestException>(() => client.TimeToLiveAsync(url, new(), default));
+        await Assert.ThrowsAsync<HttpRequestException>(() => client.TimeToLiveAsync(url, new(), 0, default));
         await Assert.ThrowsAsync<HttpRequestException>(() => client.PromoteAsync(url, 3, "", default));
         await Assert.ThrowsAsync<HttpRequestException>(
             () => client.GetHashAsync(url, node.ClusterId, 1, source: default, default));

@@ -20,6 +20,10 @@ internal sealed class LeaseGuarantees(SimulatedWorld world)
     /// <summary>Called when a member reports to a client that the lease does not exist.</summary>
     public void OnGone(long lease) => RequireOver(lease, "said to be gone");
 
+    /// <summary>Called when a member reports the remaining time of a lease, rounded down to seconds.</summary>
+    public void OnRemaining(long lease, long seconds) =>
+        RequireOver(lease, $"said to end within {seconds + 1} s", TimeSpan.FromSeconds(seconds + 1));
+
     /// <summary>The client is revoking the lease, so it may end at any time from now on.</summary>
     public void Release(long lease) => _livesUntil.Remove(lease);
 
@@ -37,9 +41,9 @@ internal sealed class LeaseGuarantees(SimulatedWorld world)
         }
     }
 
-    private void RequireOver(long lease, string what)
+    private void RequireOver(long lease, string what, TimeSpan within = default)
     {
-        if (_livesUntil.TryGetValue(lease, out TimeSpan until) && world.Now < until)
+        if (_livesUntil.TryGetValue(lease, out TimeSpan until) && world.Now + within < until)
             throw new SimulationFailedException($"lease {lease} was {what} before its time, {until.TotalSeconds} s");
     }
 }

@@ -20,8 +20,9 @@ internal sealed class ClientLink(SimulatedWorld world, Cluster cluster)
     /// arrives, <paramref name="gaveUp"/> on timeout, or <paramref name="refused"/> if the member is unreachable.
     /// </summary>
     /// <param name="serve">Handles the request on the member and passes the response to its callback.</param>
+    /// <param name="host">By default, the member that the clients are with at present.</param>
     public void Call<T>(
-        Action<MemberProcess, Action<T>> serve, Action<T> answered, Action gaveUp, Action refused)
+        Action<MemberProcess, Action<T>> serve, Action<T> answered, Action gaveUp, Action refused, Host? host = null)
     {
         bool isOpen = true;
         void EndBy(Action end)
@@ -33,7 +34,7 @@ internal sealed class ClientLink(SimulatedWorld world, Cluster cluster)
         }
 
         world.After(world.Between(TimeoutLeast, TimeoutMost), () => EndBy(gaveUp));
-        Host host = Choose();
+        host ??= Choose();
         world.After(_latency.Draw(), () =>
         {
             if (host.Process is not { } process)
@@ -50,6 +51,13 @@ internal sealed class ClientLink(SimulatedWorld world, Cluster cluster)
                     world.After(_latency.Draw(), () => EndBy(() => answered(answer)));
             }));
         });
+    }
+
+    /// <summary>Picks one of the members that take themselves for the leader, if there is any.</summary>
+    public Host? PickLeader()
+    {
+        Host[] leaders = [.. cluster.Hosts.Where(host => host.Process is { View.IsLeader: true })];
+        return leaders.Length > 0 ? world.Pick(leaders) : null;
     }
 
     // A client stays with a member for a while.

@@ -55,7 +55,7 @@ internal sealed class LeaseClient
         {
             if (error == KvError.None)
                 Promises.OnKept(request.ID, request.TTL, asked);
-            Use();
+            AskTimeToLive(isRevoked: false, then: Use);
         });
     }
 
@@ -129,7 +129,32 @@ internal sealed class LeaseClient
             Promises.OnGone(lease);
         else if (ttl > 0 && !_isReleased)
             Promises.OnKept(lease, Math.Min(ttl.Value, _ttl), asked); // members' minimum TTLs differ
-        _world.After(Pause, ttl == 0 ? Grant : Use);
+        AskTimeToLive(isRevoked: false, then: () => _world.After(Pause, ttl == 0 ? Grant : Use));
+    }
+
+    // The client plays the follower's part. Unlike a follower, it also takes the read index to deposed leaders.
+    private void AskTimeToLive(bool isRevoked, Action then)
+    {
+        long lease = _lease;
+        _link.Call<ulong>((process, reply) => process.Edge.ObtainReadIndex(reply), Forward, then, then);
+
+        void Forward(ulong readIndex) => _link.Call<long?>(
+            (process, reply) => process.Edge.TimeToLive(lease, readIndex, reply),
+            Check,
+            then,
+            then,
+            _link.PickLeader());
+
+        void Check(long? seconds)
+        {
+            if (seconds < 0)
+                Promises.OnGone(lease);
+            else if (seconds >= 0 && isRevoked)
+                throw new SimulationFailedException($"lease {lease} was said to exist after its revocation");
+            else if (seconds >= 0)
+                Promises.OnRemaining(lease, seconds.Value);
+            then();
+        }
     }
 
     private void Revoke()
@@ -142,7 +167,7 @@ internal sealed class LeaseClient
             if (error == KvError.None)
                 _history.EndLease(lease, revision, _world.Now.Ticks);
             _world.Trace.Note(_world.Now, 0, TraceKind.Returned, _number, revision, "revoke");
-            _world.After(Pause, Grant);
+            AskTimeToLive(isRevoked: error == KvError.None, then: () => _world.After(Pause, Grant));
         });
     }
 

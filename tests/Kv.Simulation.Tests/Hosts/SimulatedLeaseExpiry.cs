@@ -43,6 +43,23 @@ internal sealed class SimulatedLeaseExpiry(MemberProcess process, AssembledMembe
             process.Edge.Confirm(outcome => reply(outcome == ReadOutcome.Confirmed ? RenewApplied(lease, term) : null));
     });
 
+    /// <summary>Answers a query that another member has forwarded with its read index. The reply is the remaining
+    /// seconds, -1 if the lease does not exist, or null if this member cannot tell.</summary>
+    public void TimeToLive(long lease, ulong readIndex, Action<long?> reply)
+    {
+        if (member.View.Covers(readIndex))
+            reply(RemainingSeconds(lease));
+        else
+            process.Edge.Confirm(outcome => reply(outcome == ReadOutcome.Confirmed ? RemainingSeconds(lease) : null));
+    }
+
+    private long? RemainingSeconds(long lease)
+    {
+        if (_proof.Term == 0 || _proof.Term != ExpiryTracker.Term)
+            return null;
+        return ExpiryTracker.TryGetLifetime(lease, out LeaseLifetime life) ? life.RemainingTtl : -1;
+    }
+
     // Retries the renewal after a read index, when every acknowledged grant has been applied.
     private long? RenewApplied(long lease, ulong term) => ExpiryTracker.Renew(lease, term, out long ttl) switch
     {

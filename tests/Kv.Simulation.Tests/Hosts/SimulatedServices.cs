@@ -47,6 +47,17 @@ internal sealed class SimulatedServices(MemberProcess process, AssembledMember m
     /// try another member.</summary>
     public void KeepAlive(long lease, Action<long?> reply) => _leases.Renew(lease, reply);
 
+    /// <inheritdoc cref="SimulatedLeaseExpiry.TimeToLive"/>
+    public void TimeToLive(long lease, ulong readIndex, Action<long?> reply) =>
+        _leases.TimeToLive(lease, readIndex, reply);
+
+    /// <summary>The reply is a read index, or 0 if the round has failed.</summary>
+    public void ObtainReadIndex(Action<ulong> reply)
+    {
+        var batch = new ReadBatch();
+        Ask(batch, outcome => reply(outcome == ReadOutcome.Confirmed ? batch.Index : 0));
+    }
+
     public void Change(ConfChangeType type, ulong id, byte[] context, Action<KvError> reply)
     {
         var proposal = new ConfProposal(new ConfChange(member.Ids.Next(), type, new NodeId(id), context));
