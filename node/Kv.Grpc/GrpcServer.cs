@@ -83,6 +83,7 @@ public sealed class GrpcServer(GrpcServerOptions options) : IAsyncDisposable
         foreach (GrpcMethod method in Methods)
         {
             method.HasPriority = options.HasPriority?.Invoke(method) ?? false;
+            method.BeginsQuickly = options.BeginsQuickly?.Invoke(method) ?? false;
             method.HasBackpressure = options.Backpressure?.Applies(method) ?? false;
         }
 

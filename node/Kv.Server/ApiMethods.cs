@@ -70,6 +70,12 @@ internal static class ApiMethods
         new("Health.Watch", Access.Read, Load.Priority),
     ];
 
+    private static readonly string[] QuickMethods =
+    [
+        "Lease.LeaseGrant", "Lease.LeaseRevoke", "Cluster.MemberList", "Maintenance.Alarm", "Maintenance.Status",
+        "Lock.Lock", "Lock.Unlock", "Election.Campaign", "Election.Resign",
+    ];
+
     // Besides those of priority methods, the entries that maintain leases and the cluster's version have priority.
     private static readonly int[] PriorityEntries =
     [
@@ -104,6 +110,9 @@ internal static class ApiMethods
         string.Join(", ", Rows.Where(row => row.Load == Load.Priority).Select(row => row.Name));
 
     public static bool HasPriority(GrpcMethod method) => Find(method).Load == Load.Priority;
+
+    /// <inheritdoc cref="GrpcServerOptions.BeginsQuickly"/>
+    public static bool BeginsQuickly(GrpcMethod method) => QuickMethods.Contains(Find(method).Name);
 
     public static bool IsWrite(GrpcMethod method) => Find(method).Access == Access.Write;
 

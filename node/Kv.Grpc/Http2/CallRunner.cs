@@ -66,7 +66,7 @@ internal sealed class CallRunner(Http2Connection connection, CallApplication app
         connection.Wake();
     }
 
-    /// <summary>Starts a write or a raw stream that has arrived alone, on the pool thread that has read it. That
+    /// <summary>Starts a quick call that has arrived alone, on the pool thread that has read it. That
     /// takes less time than waking another thread. Any other call stays in the queue, because the socket is not read
     /// meanwhile.</summary>
     public void StartLoneCall()

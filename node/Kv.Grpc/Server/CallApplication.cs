@@ -33,9 +33,9 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
     }
 
     /// <summary>Whether a method's handler may start on the thread that reads the connection. That holds for a handler
-    /// that only checks a write and proposes it, and for a raw stream.</summary>
-    public bool MayStartOnReader(string path) =>
-        methods.Find(path) is RawUnaryEntry { Method.HasBackpressure: true } or RawDuplexEntry;
+    /// that only checks a write and proposes it, for a raw stream, and for a method that begins quickly.</summary>
+    public bool MayStartOnReader(string path) => methods.Find(path)
+        is RawUnaryEntry { Method.HasBackpressure: true } or RawDuplexEntry or { Method.BeginsQuickly: true };
 
     public bool IsRawStream(string path) => methods.Find(path) is RawDuplexEntry;
 

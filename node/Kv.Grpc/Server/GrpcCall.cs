@@ -77,7 +77,7 @@ public sealed class GrpcCall : ServerCallContext
     /// <summary>The object that a parked call waited for. Set when the handler runs again after the wait.</summary>
     public object? WaitedFor { get; internal set; }
 
-    /// <summary>Whether the handler of a write or of a raw stream was started on the thread that reads its connection.
+    /// <summary>Whether the handler was started on the thread that reads its connection.
     /// It must leave that thread before it does anything slow.</summary>
     public bool IsOnReader { get; internal set; }
 

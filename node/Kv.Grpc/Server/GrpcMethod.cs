@@ -31,5 +31,8 @@ public sealed class GrpcMethod
     /// <summary>Whether its calls count for <see cref="Backpressure"/>.</summary>
     public bool HasBackpressure { get; internal set; }
 
+    /// <inheritdoc cref="GrpcServerOptions.BeginsQuickly"/>
+    public bool BeginsQuickly { get; internal set; }
+
     public CallCounts Counts { get; } = new();
 }

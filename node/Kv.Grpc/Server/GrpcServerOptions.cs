@@ -57,6 +57,10 @@ public sealed record GrpcServerOptions
     /// reduce its load. Called once per method.</summary>
     public Func<GrpcMethod, bool>? HasPriority { get; init; }
 
+    /// <summary>Whether a method's handler does so little before its first wait that it may start on the thread that
+    /// reads the connection.</summary>
+    public Func<GrpcMethod, bool>? BeginsQuickly { get; init; }
+
     /// <summary>Decides when to pause reading requests. By default reading is never paused.</summary>
     public Backpressure? Backpressure { get; init; }
 

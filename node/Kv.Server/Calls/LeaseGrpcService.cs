@@ -60,6 +60,9 @@ internal sealed class LeaseGrpcService(
 
     public override async Task<LeaseRevokeResponse> LeaseRevoke(LeaseRevokeRequest request, ServerCallContext context)
     {
+        if (MustLeaveReader((GrpcCall)context))
+            await Task.Yield();
+
         Caller caller = await authorizer.RequireLeaseAsync(context, request.ID);
         await authorizer.RequireWritableAsync();
         (_, long revision) = await log.ProposeAsync(new InternalRaftRequest { LeaseRevoke = request }, caller);
@@ -103,8 +106,7 @@ internal sealed class LeaseGrpcService(
     // This handler is a raw one because some clients open a stream for each renewal.
     private async Task KeepAliveAsync(GrpcCall call)
     {
-        // Checking a user's rights reads all keys of the lease, which can take long.
-        if (call.IsOnReader && !authorizer.IsAuthDisabled)
+        if (MustLeaveReader(call))
             await Task.Yield();
 
         CallLogin login = authorizer.LoginOf(call);
@@ -118,6 +120,9 @@ internal sealed class LeaseGrpcService(
             await call.SendAsync();
         }
     }
+
+    // Checking a user's rights reads all keys of the lease, which can take long.
+    private bool MustLeaveReader(GrpcCall call) => call.IsOnReader && !authorizer.IsAuthDisabled;
 
     private static LeaseKeepAliveRequest TakeRenewal(GrpcCall call, ReadOnlySequence<byte> message)
     {

@@ -15,6 +15,7 @@ internal sealed class ClientHttpHandler(
     MonitoringEndpoints site, JsonGateway? gateway, NodeConfiguration configuration, Func<bool> isAuthOn)
 {
     private const int SmallBodyBytesMax = 64 * 1024;
+    private const int PagesPerTurn = 8;
 
     // The first sentence is etcd's. Clients such as Apache APISIX look for it.
     private const string NamedCertificate =
@@ -26,15 +27,20 @@ internal sealed class ClientHttpHandler(
     private readonly PlainHttpMethod _pages = PlainHttpBridge.ToMethod(
         (request, cancellationToken) => site.AnswerClientAsync(request, configuration.Http, cancellationToken));
 
+    private int _pageCount;
+
     public async ValueTask AnswerAsync(PlainHttpCall call)
     {
-        // Otherwise a connection with pipelined requests would keep its thread until it has answered them all.
+        // Otherwise a connection with pipelined requests would keep its thread until it has answered them all. A page
+        // takes less time than a change of threads, so only some of the pages make one.
+        bool isPage = gateway is null || !GatewayRoutes.Owns(call.Path);
+        bool keepsThread = isPage && Interlocked.Increment(ref _pageCount) % PagesPerTurn != 0;
         if (call.RequestHeaders.ContentLength > SmallBodyBytesMax)
             await BulkLane.Shared;
-        else if (!call.IsHttp2)
+        else if (!call.IsHttp2 && !keepsThread)
             await Task.Yield();
 
-        if (gateway is null || !GatewayRoutes.Owns(call.Path))
+        if (isPage)
         {
             await _pages(call);
             return;
@@ -52,7 +58,7 @@ internal sealed class ClientHttpHandler(
         if (call.Method == "OPTIONS")
             await PlainHttpBridge.GiveAsync(call, HttpAccess.Preflight);
         else
-            await gateway.AnswerAsync(call);
+            await gateway!.AnswerAsync(call);
     }
 
     // Over gRPC, the certificate's common name identifies the user. The gateway ignores it, so return an explicit error

@@ -391,6 +391,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
             Budget = services.Budget,
             Timers = TimerLane.Shared,
             HasPriority = ApiMethods.HasPriority,
+            BeginsQuickly = ApiMethods.BeginsQuickly,
             Backpressure = services.Backpressure,
             Faulted = new CallFaultHandler(log, OnDamage).OnFaulted,
             Observer = new CallObserver(

@@ -88,6 +88,7 @@ internal sealed class CallServer : IAsyncDisposable
         _server = new GrpcServer(new GrpcServerOptions
         {
             Admission = _learner.Admit,
+            BeginsQuickly = ApiMethods.BeginsQuickly,
             Budget = budget,
             Time = connectionTime,
             Faulted = new CallFaultHandler(diagnostics.Log, (_, damage) => _damage.TrySetResult(damage)).OnFaulted,
