@@ -162,8 +162,13 @@ internal sealed class WatchSession
         try
         {
             using CancellationTokenRegistration ending = _context.EndRequestsOn(cancellationToken);
-            while (_finalRefusal == KvError.None && await requests.MoveNext(CancellationToken.None))
+            for (bool isFirst = true; _finalRefusal == KvError.None; isFirst = false)
             {
+                Task<bool> next = requests.MoveNext(CancellationToken.None);
+                bool followsOthers = next.IsCompleted && !isFirst;
+                if (!await next)
+                    break;
+                _stream.IsRequestAlone = !followsOthers && !FollowUps.IsRunning;
                 await PassAsync(requests.Current, cancellationToken);
                 while (_stream.IsSaturated)
                     await UntilRoomAsync(cancellationToken);

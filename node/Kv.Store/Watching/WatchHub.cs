@@ -1,10 +1,12 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.ExceptionServices;
 using Kv.Files;
 using Kv.Memory;
 
 namespace Kv.Store.Watching;
 
 /// <summary>Delivers changes to watchers. Changes from the apply thread and requests from any thread go into one queue,
-/// which the hub's thread processes. Publishing is therefore cheap, and costs one comparison if there are no watchers.
+/// which one thread at a time processes. Publishing is thus cheap, and costs one comparison if there are no watchers.
 /// The single order also ensures that a watch from the current revision never receives a change that was acknowledged
 /// before it was requested.
 /// <para>If the queue is full, changes are skipped and watchers read them from history. Each stream limits its own
@@ -110,8 +112,8 @@ public sealed class WatchHub : IChangeSink
             _batchesForLane--;
     }
 
-    /// <summary>Delivers those changes on this thread, unless the hub's thread is at work. Requests and reads of the
-    /// history always run there.</summary>
+    /// <summary>Delivers those changes on this thread, unless the hub's thread is at work. Reads of the history always
+    /// run there.</summary>
     /// <param name="alongside">Runs before the events are sent, so that its follow-ups share their writes.</param>
     public void DeliverDeferred(Action alongside)
     {
@@ -156,19 +158,47 @@ public sealed class WatchHub : IChangeSink
             Ask(new HubRequest.CheckRights(() => Interlocked.Exchange(ref _isCheckQueued, 0)));
     }
 
-    internal void Ask(HubRequest request)
+    /// <param name="mayRunHere">Lets this thread handle the request if the hub has nothing else to do.</param>
+    internal void Ask(HubRequest request, bool mayRunHere = false)
     {
         bool mustSchedule;
+        bool runsHere;
         lock (_lock)
         {
+            runsHere = mayRunHere && !_isScheduled && _queue.IsEmpty;
+
             // Start queueing changes now, even though the watcher has not been created yet.
             if (request is HubRequest.Create)
                 _interest++;
             mustSchedule = Enqueue(request);
+            if (runsHere)
+                (_queue, _spare) = (_spare, _queue);
         }
 
-        if (mustSchedule)
+        if (runsHere)
+            AnswerHere();
+        else if (mustSchedule)
             _lane.Post(_work);
+    }
+
+    [SuppressMessage("Design", "CA1031:Do not catch general exception types",
+        Justification = "A failure leaves the hub in an unknown state, so it must end the hub's thread, not a call.")]
+    private void AnswerHere()
+    {
+        try
+        {
+            using (FollowUps.Collect())
+            {
+                _spare.MoveTo(_dispatcher);
+                _dispatcher.WakeConsumers();
+            }
+
+            EndTurn();
+        }
+        catch (Exception fault)
+        {
+            _lane.Post(ExceptionDispatchInfo.Capture(fault).Throw);
+        }
     }
 
     // Returns true if the caller must schedule the hub's work.

@@ -65,6 +65,10 @@ public sealed class WatchStream
     /// <summary>Set it before the first request. Null allows everything.</summary>
     public IWatchRights? Rights { get; set; }
 
+    /// <summary>Whether the next request has arrived alone. An idle hub then handles it on the caller's thread, which
+    /// takes less time than waking its own. Requests that arrive together are cheaper as one batch.</summary>
+    public bool IsRequestAlone { get; set; }
+
     /// <summary>The lost right that has ended the stream, if any. Read it only after <see cref="IsFinished"/>.
     /// </summary>
     public KvError Denial { get; internal set; }
@@ -90,21 +94,21 @@ public sealed class WatchStream
     public void Create(WatchCreate request, string? refusal = null)
     {
         Interlocked.Increment(ref _requests);
-        _hub.Ask(new HubRequest.Create(this, request, refusal));
+        _hub.Ask(new HubRequest.Create(this, request, refusal), IsRequestAlone);
         UpdateAccount();
     }
 
     public void Cancel(long watchId)
     {
         Interlocked.Increment(ref _requests);
-        _hub.Ask(new HubRequest.Cancel(this, watchId));
+        _hub.Ask(new HubRequest.Cancel(this, watchId), IsRequestAlone);
     }
 
     /// <summary>Requests a progress notification for the whole stream.</summary>
     public void RequestProgress()
     {
         Interlocked.Increment(ref _requests);
-        _hub.Ask(new HubRequest.Progress(this));
+        _hub.Ask(new HubRequest.Progress(this), IsRequestAlone);
         UpdateAccount();
     }
 

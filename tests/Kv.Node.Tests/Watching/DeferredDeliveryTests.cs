@@ -43,6 +43,46 @@ public sealed class DeferredDeliveryTests
     }
 
     [Fact]
+    public void An_idle_hub_answers_a_lone_request_without_the_lane()
+    {
+        ReadEvents();
+        _stream.IsRequestAlone = true;
+
+        _stream.RequestProgress();
+
+        Assert.True(_lane.IsIdle);
+        Assert.True(_stream.TryRead(out _));
+    }
+
+    [Fact]
+    public void A_lone_request_does_not_overtake_a_deferred_change()
+    {
+        ReadEvents();
+        _hub.Defer();
+        _store.Put("k", "v");
+        _stream.IsRequestAlone = true;
+
+        _stream.Cancel(watchId: 0);
+
+        Assert.False(_stream.TryRead(out _));
+        _lane.RunAll();
+        Assert.Equal(1, ReadEvents());
+    }
+
+    [Fact]
+    public void The_lane_reads_the_history_for_a_lone_request()
+    {
+        Apply();
+        _stream.IsRequestAlone = true;
+
+        _stream.Create(new WatchCreate(WatchRange.Of("k"u8, "l"u8)) { StartRevision = 1 });
+
+        Assert.Equal(0, ReadEvents());
+        _lane.RunAll();
+        Assert.Equal(1, ReadEvents());
+    }
+
+    [Fact]
     public void A_request_during_a_delivery_goes_to_the_lane_afterwards()
     {
         _hub.Defer();
