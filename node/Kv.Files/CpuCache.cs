@@ -14,11 +14,14 @@ public static unsafe class CpuCache
     public static void Prefetch(ReadOnlySpan<byte> bytes)
     {
         fixed (byte* start = bytes)
-        {
-            byte* end = unchecked(start + Math.Min(bytes.Length, BytesMax));
-            for (byte* line = start; line < end; line = unchecked(line + LineBytes))
-                Prefetch(line);
-        }
+            Prefetch(start, Math.Min(bytes.Length, BytesMax));
+    }
+
+    internal static void Prefetch(byte* start, int bytes)
+    {
+        byte* end = unchecked(start + bytes);
+        for (byte* line = start; line < end; line = unchecked(line + LineBytes))
+            Prefetch(line);
     }
 
     internal static void Prefetch(byte* address)

@@ -66,7 +66,7 @@ internal sealed class FilePass
         return true;
     }
 
-    private bool TrySweepNext()
+    private unsafe bool TrySweepNext()
     {
         for (; _nextPage < _state.Meta.HighWater; _nextPage++)
         {
@@ -78,6 +78,7 @@ internal sealed class FilePass
                 LoadAheadOf(Position);
                 Page leaf = Claim(id);
                 LoadAheadOf(Position + (long)leaf.Bytes);
+                CpuCache.Prefetch(leaf.Start + leaf.Bytes, _state.Meta.PageSize); // most often the next leaf
                 Visit(leaf, tree, tree.LeafDepth);
                 return true;
             }

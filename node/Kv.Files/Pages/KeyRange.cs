@@ -19,12 +19,14 @@ internal readonly ref struct KeyRange
 
     public KeyRange To(ReadOnlySpan<byte> high) => new(_low, high);
 
-    /// <summary>Returns the key of an element, which must be in this range and after the previous one.</summary>
+    /// <summary>Returns the key of an element, which must be after the previous one. A page's keys are then all in
+    /// this range if the first and the last are.</summary>
     public ReadOnlySpan<byte> CheckedKey(
         CommittedState state, scoped in Page page, int index, scoped ReadOnlySpan<byte> previous)
     {
         ReadOnlySpan<byte> key = page.IsLeaf ? page.LeafKey(index) : page.BranchKey(index);
-        if (key.SequenceCompareTo(previous) <= 0 || !Contains(key))
+        bool isOuter = index == 0 || index == page.Count - 1;
+        if (key.SequenceCompareTo(previous) <= 0 || (isOuter && !Contains(key)))
             state.ThrowCorrupt(page.Id, $"element {index} is out of order");
         return key;
     }
