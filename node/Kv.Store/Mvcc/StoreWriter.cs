@@ -80,6 +80,10 @@ internal sealed class StoreWriter(KeySpace space, ILeaseAttachments leases)
         if (range.IsSingle)
             return DeleteOne(range.Key, previous);
 
+        // A transaction can delete the same range many times, and each scan would pass all its tombstones.
+        if (!HasKeys(range))
+            return 0;
+
         long before = _sub;
         var scan = new IndexScan(range);
         while (!scan.IsDone)
@@ -109,6 +113,12 @@ internal sealed class StoreWriter(KeySpace space, ILeaseAttachments leases)
         else
             _changes.AsSpan(0, _changeCount).Clear();
         return _main;
+    }
+
+    private bool HasKeys(KeyRange range)
+    {
+        lock (space.IndexLock)
+            return !range.IsEmpty && space.Index.Measure(range.Key, range.IsOpenEnded ? [] : range.End).Keys > 0;
     }
 
     private long DeleteOne(ReadOnlySpan<byte> key, List<RowId>? previous)

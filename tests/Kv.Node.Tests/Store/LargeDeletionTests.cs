@@ -21,6 +21,20 @@ public sealed class LargeDeletionTests
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, cost.DeletionBytes / 2, cost.DeletionBytes);
     }
 
+    [Fact]
+    public void Each_deletion_of_a_transaction_counts_only_the_keys_that_are_left()
+    {
+        using var harness = new StoreHarness();
+        harness.Apply(Some.Txn(Some.Puts(1000)));
+        harness.Put("z");
+        (string Key, string End)[] ranges =
+            [("kez", "key"), ("key", "kez"), ("key", "kez"), ("key", "\0"), ("a", "\0")];
+
+        (_, IMessage? reply) = harness.Apply(Some.Txn(ranges.Select(each => Some.Op(Some.Delete(each.Key, each.End)))));
+
+        Assert.Equal([0, 1000, 0, 1, 0], ((TxnResponse)reply!).Responses.Select(op => op.ResponseDeleteRange.Deleted));
+    }
+
     [Theory]
     [InlineData(5, 3, 2, 4, 6)]
     [InlineData(1L << 36, 0, 1, 1, (1L << 36) + 1)]
