@@ -155,7 +155,7 @@ internal static class JsonRequest
     private static bool TryBytes(ref Utf8JsonReader reader, FieldOutput wire)
     {
         if (reader.TokenType != JsonTokenType.String ||
-            !LenientBase64.TryDecode(Unescaped(ref reader), out byte[] bytes))
+            !LenientBase64.TryDecode(Unescaped(ref reader), out ReadOnlySpan<byte> bytes))
         {
             return false;
         }

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Globalization;
 using System.Text;
 
@@ -14,6 +15,10 @@ internal sealed class JsonScanner
 
     private const byte Quote = (byte)'"';
     private const byte Backslash = (byte)'\\';
+
+    // The bytes within a string that need a step: its end, an escape, and the forbidden control characters.
+    private static readonly SearchValues<byte> SpecialInText =
+        SearchValues.Create([Quote, Backslash, .. Enumerable.Range(0, ' ').Select(static code => (byte)code)]);
 
     // One item per open container: true for an object, false for an array.
     private readonly Stack<bool> _open = new();
@@ -64,9 +69,11 @@ internal sealed class JsonScanner
     {
         for (int index = 0; index < text.Length; index++)
         {
+            int plainBytes = _next == Expected.Text ? text[index..].IndexOfAny(SpecialInText) : 0;
+            if (plainBytes < 0)
+                break;
+            index += plainBytes;
             byte letter = text[index];
-            if (_next == Expected.Text && letter >= ' ' && letter != Quote && letter != Backslash)
-                continue;
             if (IsNumberWhole && _open.Count == 0 && !IsInNumber(letter))
             {
                 _next = Expected.Nothing; // this byte is not part of the number

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Text;
 
 namespace Kv.Server.Gateway;
@@ -6,27 +7,28 @@ namespace Kv.Server.Gateway;
 /// padding or none, and line breaks anywhere.</summary>
 internal static class LenientBase64
 {
-    public static bool TryDecode(ReadOnlySpan<byte> text, out byte[] bytes)
+    public static bool TryDecode(ReadOnlySpan<byte> text, out ReadOnlySpan<byte> bytes)
     {
         bytes = [];
         bool isForUrls = text.IndexOfAny((byte)'-', (byte)'_') >= 0;
         if (isForUrls && text.IndexOfAny((byte)'+', (byte)'/') >= 0)
             return false;
 
-        byte[] standard = new byte[text.Length + 3];
+        if (text.ContainsAny((byte)' ', (byte)'\t'))
+            return false; // .NET's decoder would skip these
+
+        byte[] standard = GC.AllocateUninitializedArray<byte>(text.Length + 3);
         int length = 0;
-        foreach (byte letter in text)
+        foreach (Range line in text.SplitAny("\r\n"u8))
         {
-            if (letter is (byte)'\r' or (byte)'\n')
-                continue;
-            if (letter is (byte)' ' or (byte)'\t')
-                return false; // .NET's decoder would skip these
-            standard[length++] = letter switch
-            {
-                (byte)'-' => (byte)'+',
-                (byte)'_' => (byte)'/',
-                _ => letter,
-            };
+            text[line].CopyTo(standard.AsSpan(length));
+            length += text[line].Length;
+        }
+
+        if (isForUrls)
+        {
+            standard.AsSpan(0, length).Replace((byte)'-', (byte)'+');
+            standard.AsSpan(0, length).Replace((byte)'_', (byte)'/');
         }
 
         bool isPadded = text.Length % 4 == 0;
@@ -37,15 +39,10 @@ internal static class LenientBase64
 
         // Go ignores the unused bits of the last character, but .NET requires them to be zero.
         ClearSpareBits(standard.AsSpan(0, length));
-        byte[] decoded = new byte[Base64.GetMaxDecodedFromUtf8Length(length)];
-        if (Base64.DecodeFromUtf8(standard.AsSpan(0, length), decoded, out int consumed, out int written)
-                != System.Buffers.OperationStatus.Done
-            || consumed != length)
-        {
+        if (Base64.DecodeFromUtf8InPlace(standard.AsSpan(0, length), out int written) != OperationStatus.Done)
             return false;
-        }
 
-        bytes = decoded[..written];
+        bytes = standard.AsSpan(0, written);
         return true;
     }
 

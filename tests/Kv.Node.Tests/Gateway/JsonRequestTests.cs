@@ -105,6 +105,20 @@ public sealed class JsonRequestTests
         Assert.Equal(hex, Convert.ToHexString(request.Key.Span));
     }
 
+    [Fact]
+    public void A_long_base64_text_may_have_line_breaks_and_either_alphabet()
+    {
+        byte[] value = new byte[1000];
+        new Random(1).NextBytes(value);
+        string lines = Convert.ToBase64String(value, Base64FormattingOptions.InsertLineBreaks) + "\r\n";
+
+        Assert.All([lines, lines.Replace('+', '-').Replace('/', '_')], text =>
+        {
+            Assert.True(LenientBase64.TryDecode(Encoding.ASCII.GetBytes(text), out ReadOnlySpan<byte> decoded));
+            Assert.Equal(value, decoded.ToArray());
+        });
+    }
+
     [Theory]
     [InlineData("!!!")]
     [InlineData("Y")]
