@@ -16,6 +16,7 @@ internal sealed class MemberUsage
 
     private readonly MvccStore _store;
     private readonly TimeProvider _time;
+    private volatile Division? _lastDivision;
 
     /// <exception cref="IOException">The file of --prefix-quotas-file cannot be used.</exception>
     public MemberUsage(MvccStore store, NodeConfiguration configuration, TimeProvider time, ILogger log)
@@ -65,7 +66,7 @@ internal sealed class MemberUsage
     {
         if (Rule.Depth == 0)
             return [];
-        IReadOnlyList<PrefixUsage> rows = _store.Usage.Divide([], Rule, PrefixesMax);
+        IReadOnlyList<PrefixUsage> rows = Divide();
         if (HidesNames)
         {
             // The empty prefix collects the writes of all keys that no other followed prefix has.
@@ -76,4 +77,15 @@ internal sealed class MemberUsage
         long[] writes = _store.Writes.Follow(Rule, [.. rows.Select(each => each.Prefix.ToArray())]);
         return [.. rows.Zip(writes, (row, sum) => new UsageMetrics.Prefix(NameOf(row.Prefix.Span), row.Usage, sum))];
     }
+
+    // Dividing takes a third of a scrape. A write changes the revision, and a compaction the total.
+    private IReadOnlyList<PrefixUsage> Divide()
+    {
+        (long revision, KeyUsage total) = (_store.CurrentRevision, _store.Usage.Of([], []));
+        if (_lastDivision is not { } last || last.Revision != revision || last.Total != total)
+            _lastDivision = last = new Division(revision, total, _store.Usage.Divide([], Rule, PrefixesMax));
+        return last.Rows;
+    }
+
+    private sealed record Division(long Revision, KeyUsage Total, IReadOnlyList<PrefixUsage> Rows);
 }

@@ -63,6 +63,20 @@ public sealed class PrivateUsageTests : IDisposable
         Assert.DoesNotContain("tok-123", Scrape(), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void A_scrape_sees_a_compaction_although_the_revision_is_the_same()
+    {
+        Open();
+        _harness.Put("/a/1", "v");
+        _harness.Put("/a/1", "v");
+        Assert.Contains("kv_node_prefix_history_bytes{prefix=\"(hidden)\"} 5\n", Scrape(), StringComparison.Ordinal);
+
+        _harness.Apply(new Etcdserverpb.CompactionRequest { Revision = _harness.Store.CurrentRevision });
+        _harness.Settle();
+
+        Assert.Contains("kv_node_prefix_history_bytes{prefix=\"(hidden)\"} 0\n", Scrape(), StringComparison.Ordinal);
+    }
+
     public void Dispose()
     {
         _metrics.Dispose();
