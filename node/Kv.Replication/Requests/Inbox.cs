@@ -83,6 +83,11 @@ public sealed class Inbox(int requestsMax) : IFollowUp, IDisposable
         if (sleeps)
             _ = _wake.WaitOne((int)Math.Ceiling(timeout.TotalMilliseconds));
 
+        // A woken thread often takes the core of the thread that has woken it. If that one has more calls to post,
+        // it should go on first, or each few of them would get a round and an fsync of their own.
+        if (sleeps && FollowUps.IsPoolBusy)
+            Thread.Yield();
+
         while (true)
         {
             lock (_lock)
