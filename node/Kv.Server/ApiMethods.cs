@@ -70,9 +70,10 @@ internal static class ApiMethods
         new("Health.Watch", Access.Read, Load.Priority),
     ];
 
+    // Maintenance.Status is not quick, because it reads the database file, which can wait for the disk.
     private static readonly string[] QuickMethods =
     [
-        "Lease.LeaseGrant", "Lease.LeaseRevoke", "Cluster.MemberList", "Maintenance.Alarm", "Maintenance.Status",
+        "Lease.LeaseGrant", "Lease.LeaseRevoke", "Cluster.MemberList", "Maintenance.Alarm",
         "Lock.Lock", "Lock.Unlock", "Election.Campaign", "Election.Resign",
     ];
 
