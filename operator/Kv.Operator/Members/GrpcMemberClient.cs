@@ -221,7 +221,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
     {
         try
         {
-            AuthStatusResponse status = await new Auth.AuthClient(channels.For(member))
+            AuthStatusResponse status = await new Auth.AuthClient(Briefly(member))
                 .AuthStatusAsync(new AuthStatusRequest(), Within(QueryTimeout, token: null, cancellationToken));
             return status.Enabled;
         }
@@ -239,7 +239,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
     {
         try
         {
-            await LoggedInAsync(member, QueryTimeout, async options => await new Auth.AuthClient(channels.For(member))
+            await LoggedInAsync(member, QueryTimeout, async options => await new Auth.AuthClient(Briefly(member))
                 .RoleListAsync(new AuthRoleListRequest(), options), cancellationToken);
             return null;
         }
@@ -288,7 +288,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         limit = limit < ChangeLimit ? limit : ChangeLimit;
 
         // This call asks the member whether it needs a new login ("Due") or accepts the present token.
-        LoginCheck check = await LoginCheck.AskAsync(channels.For(member), Within(limit, token, cancellationToken));
+        LoginCheck check = await LoginCheck.AskAsync(Briefly(member), Within(limit, token, cancellationToken));
         if (check.Answer != LoginCheck.Due)
             return (token, null);
         try
@@ -323,7 +323,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         MemberDescription state = await DescribeAsync(member, options, cancellationToken);
         IReadOnlyList<MemberListItem>? list = null;
         if (state.Status is { IsLearner: false })
-            list = await ListAsync(channels.For(member), options);
+            list = await ListAsync(Briefly(member), options);
         return MemberDescriptions.ToReport(member.Member, state, list);
     }
 
@@ -333,7 +333,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
     private async Task<MemberDescription> DescribeAsync(
         MemberEndpoint member, CallOptions options, CancellationToken cancellationToken)
     {
-        CallInvoker invoker = channels.For(member);
+        CallInvoker invoker = Briefly(member);
         try
         {
             return await new MemberState.MemberStateClient(invoker).DescribeAsync(new DescribeRequest(), options);
@@ -448,7 +448,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         try
         {
             return await LoggedInAsync(
-                member, limit, options => call(channels.For(member), options), cancellationToken);
+                member, limit, options => call(channels.For(member, limit), options), cancellationToken);
         }
         catch (RpcException exception) when (!cancellationToken.IsCancellationRequested)
         {
@@ -459,6 +459,8 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
             };
         }
     }
+
+    private CallInvoker Briefly(MemberEndpoint member) => channels.For(member, ChangeLimit);
 
     /// <summary>Builds the options of a gRPC call to a member: its deadline, the header for tracing, and the
     /// authentication token if there is one.</summary>

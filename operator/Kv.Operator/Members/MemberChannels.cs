@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
@@ -18,10 +17,6 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
     private const int AnswerMaxBytes = 64 * 1024;
     private const int MetricsMaxBytes = 2 * 1024 * 1024;
 
-    /// <summary>How long a member's gRPC channel may be unused before it is disposed. The time is measured from the
-    /// start of the last call, so it must exceed the longest call timeout.</summary>
-    internal static readonly TimeSpan IdleMax = GrpcMemberClient.StoreLimit + TimeSpan.FromMinutes(1);
-
     /// <summary>How long a connection to a member may be idle before it is closed. The time is short, because a TLS
     /// connection holds much memory. An operator with only a few clusters polls them more often than this, so their
     /// connections stay open.</summary>
@@ -33,14 +28,18 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
     /// of a cluster share them.</summary>
     private static readonly ConditionalWeakTable<TlsCredentials, ParsedCredentials> Parsed = [];
 
-    private readonly ConcurrentDictionary<MemberEndpoint, Entry> _entries = new();
+    private readonly Lock _lock = new();
+    private readonly Dictionary<MemberEndpoint, Entry> _entries = [];
     private readonly TimeProvider _clock = clock;
-    private long _sweptAt;
+    private TimeSpan _sweptAt;
 
     /// <summary>The time limit for a connection and its TLS handshake.</summary>
     internal TimeSpan ConnectLimit { get; init; } = TimeSpan.FromSeconds(2);
 
-    public CallInvoker For(MemberEndpoint member) => EntryOf(member).Channel.CreateCallInvoker();
+    public CallInvoker For(MemberEndpoint member) => For(member, GrpcMemberClient.StoreLimit);
+
+    /// <param name="limit">The longest time that the calls take, after which the channel may be closed.</param>
+    public CallInvoker For(MemberEndpoint member, TimeSpan limit) => EntryOf(member, limit).Channel.CreateCallInvoker();
 
     /// <summary>Reads the cluster version from a member's HTTP endpoint; etcd's gRPC API does not expose it.</summary>
     /// <returns>The cluster version; empty if the member does not report it in time.</returns>
@@ -81,7 +80,7 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
         try
         {
             using HttpResponseMessage response =
-                await EntryOf(member).Http.GetAsync(path, HttpCompletionOption.ResponseHeadersRead, end.Token);
+                await EntryOf(member, limit).Http.GetAsync(path, HttpCompletionOption.ResponseHeadersRead, end.Token);
             await response.EnsureSuccessStatusCode().Content.LoadIntoBufferAsync(bytesMax, end.Token);
             return await response.Content.ReadAsStringAsync(end.Token);
         }
@@ -101,50 +100,49 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
     /// has yet to follow the change of TLS.</summary>
     public void CloseOtherScheme(MemberEndpoint member)
     {
-        if (_entries.ContainsKey(member))
-            return;
-        foreach ((MemberEndpoint other, _) in _entries)
+        lock (_lock)
         {
-            if (other.Host == member.Host && other.Address.Scheme != member.Address.Scheme)
-                Close(other);
+            if (!_entries.ContainsKey(member))
+                CloseWhere((other, _) => other.Host == member.Host && other.Address.Scheme != member.Address.Scheme);
         }
     }
 
     public void Dispose()
     {
-        foreach (MemberEndpoint member in _entries.Keys)
-            Close(member);
+        lock (_lock)
+            CloseWhere((_, _) => true);
     }
 
-    /// <summary>Returns the cached gRPC channel and HTTP client for a member, creating them on first use, and notes the
-    /// use so that they are not closed as idle.</summary>
-    private Entry EntryOf(MemberEndpoint member)
+    /// <summary>Returns the cached gRPC channel and HTTP client for a member, creating them on first use, and keeps
+    /// them for as long as the caller's calls can take. Other entries end with their connections, because the channels
+    /// to a large fleet would hold much memory between polls.</summary>
+    private Entry EntryOf(MemberEndpoint member, TimeSpan limit)
     {
-        CloseIdle();
-        Entry entry = _entries.GetOrAdd(member, static (each, limit) => Open(each, limit), ConnectLimit);
-        entry.UsedAt = _clock.GetTimestamp();
-        return entry;
-    }
-
-    /// <summary>Disposes the cached channels to members that have not been called for several minutes. The search runs
-    /// at most once in ten seconds.</summary>
-    private void CloseIdle()
-    {
-        if (_clock.GetElapsedTime(Volatile.Read(ref _sweptAt)) < BetweenSweeps)
-            return;
-        Volatile.Write(ref _sweptAt, _clock.GetTimestamp());
-        foreach ((MemberEndpoint member, Entry entry) in _entries)
+        lock (_lock)
         {
-            // UsedAt is 0 for an entry that another thread has just created, and is about to use.
-            if (entry.UsedAt != 0 && _clock.GetElapsedTime(entry.UsedAt) > IdleMax)
-                Close(member);
+            TimeSpan now = _clock.GetElapsedTime(startingTimestamp: 0);
+            if (now - _sweptAt >= BetweenSweeps)
+            {
+                _sweptAt = now;
+                CloseWhere((_, each) => now > each.UsedUntil + ConnectionIdleMax);
+            }
+
+            if (!_entries.TryGetValue(member, out Entry? entry))
+                _entries[member] = entry = Open(member, ConnectLimit);
+            if (entry.UsedUntil < now + limit)
+                entry.UsedUntil = now + limit;
+            return entry;
         }
     }
 
-    private void Close(MemberEndpoint member)
+    private void CloseWhere(Func<MemberEndpoint, Entry, bool> isUnwanted)
     {
-        if (_entries.TryRemove(member, out Entry? entry))
-            entry.Dispose();
+        // A Dictionary allows removals while it is enumerated.
+        foreach ((MemberEndpoint member, Entry entry) in _entries)
+        {
+            if (isUnwanted(member, entry) && _entries.Remove(member))
+                entry.Dispose();
+        }
     }
 
     /// <summary>Creates the gRPC channel and the HTTP client for one member. They share one handler, which uses no
@@ -250,17 +248,12 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
     /// disposes.</summary>
     private sealed class Entry(ClientChannel channel, HttpClient http) : IDisposable
     {
-        private long _usedAt;
-
         public ClientChannel Channel => channel;
 
         public HttpClient Http => http;
 
-        public long UsedAt
-        {
-            get => Volatile.Read(ref _usedAt);
-            set => Volatile.Write(ref _usedAt, value);
-        }
+        /// <summary>The latest time, on the clock's timestamps, at which a call can end.</summary>
+        public TimeSpan UsedUntil { get; set; }
 
         public void Dispose()
         {

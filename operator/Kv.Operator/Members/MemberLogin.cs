@@ -74,14 +74,17 @@ public sealed class MemberLogin(string user, string password)
     {
         try
         {
-            return await Logins.TokenAsync(new Auth.AuthClient(channels.For(member)), request, options);
+            return await AskAsync(member);
         }
         catch (RpcException exception) when (
             exception.Status.Detail.Contains("learner", StringComparison.Ordinal) && _voter is { } voter)
         {
             // A learner issues no tokens, but it accepts the tokens that voters issue, so the operator logs in at a
             // voter.
-            return await Logins.TokenAsync(new Auth.AuthClient(channels.For(voter)), request, options);
+            return await AskAsync(voter);
         }
+
+        Task<string?> AskAsync(MemberEndpoint issuer) => Logins.TokenAsync(
+            new Auth.AuthClient(channels.For(issuer, GrpcMemberClient.ChangeLimit)), request, options);
     }
 }

@@ -59,6 +59,23 @@ public sealed class MemberChannelsTests
         Assert.False(issuerSite.Pending());
     }
 
+    [Theory]
+    [InlineData(7, false)]
+    [InlineData(300, true)]
+    public void A_channel_lasts_between_polls_only_if_a_call_may_still_run(int limitSeconds, bool lasts)
+    {
+        var clock = new ManualTime();
+        using var channels = new MemberChannels(clock);
+        var member = new MemberEndpoint("demo-0", new Uri("http://127.91.7.1:1"), Host);
+        CallInvoker first = channels.For(member, TimeSpan.FromSeconds(limitSeconds));
+        clock.Advance(TimeSpan.FromSeconds(10));
+        Assert.Same(first, channels.For(member, TimeSpan.FromSeconds(2)));
+
+        clock.Advance(TimeSpan.FromMinutes(3));
+
+        Assert.Equal(lasts, first == channels.For(member));
+    }
+
     /// <summary>Connects a channel to a server whose certificate has the given name.</summary>
     /// <returns>The SNI host name, and whether the client sent a certificate.</returns>
     private static async Task<(string? Asked, bool HasShown)> GreetAsync(string name, IssuedCertificate? other = null)
