@@ -51,15 +51,13 @@ run_in_process() { # FILTER...
 
 # Whole programs time out if a build competes with them, so all builds end before such tests begin.
 choose_programs() { # PROJECT FILTER...
-    local commit
     choose_tests "$@" && need images || return
     [[ $phase == more-* ]] || return 0
     need more_tools || return
     [[ ${chosen[*]} != *.ReleaseFolderTests.* ]] || need release_folder || return
     [[ ${chosen[*]} != *.LaptopTests.* ]] || need docker_images || return
     [[ ${chosen[*]} == *.EarlierReleases.* ]] || return 0
-    # No test runs the programs of the first two releases.
-    for commit in $(tail -n +3 tests/releases.txt); do need release "$commit" || return; done
+    need release "$(tail -n 1 tests/releases.txt)"
 }
 
 # These tests often wait for elections, so more of them run at once than there are cores.

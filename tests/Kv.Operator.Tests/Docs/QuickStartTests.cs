@@ -65,10 +65,10 @@ public sealed class QuickStartTests : IDisposable
             unshare() { echo 'unshare: Operation not permitted' >&2; return 1; }
             export -f unshare
             export KUBECONFIG=mine ETCD_WAL_DIR=$PWD/other ETCDCTL_CACERT=missing
-            source tests/quick-start.sh
+            source ./quick-start.sh
             test "$(etcdctl member list | grep -c ', started,')" = 3
-            tests/quick-start.sh
-            source tests/quick-start.sh down
+            ./quick-start.sh
+            source ./quick-start.sh down
             test "$KUBECONFIG" = mine -a ! -e other -a ! -e .sandbox
             ! grep -qszxF "KV_SANDBOX=$PWD/.sandbox" /proc/*/environ
             """;

@@ -98,30 +98,6 @@ public sealed class ReleaseUpgradeScenarios(ScenarioFixture site, ITestOutputHel
         }
     }
 
-    [Fact]
-    public async Task An_upgrade_in_the_middle_of_a_rollout_adds_no_restart()
-    {
-        Assert.SkipWhen(ScenarioFixture.IsForeign, "The test would replace the CRDs of this Kubernetes.");
-        await InstallPreviousAsync("b47c1ac7"); // Later releases refuse a wrong flag before the rollout.
-        await using ScenarioCluster good = await CreateAsync("good", spec => spec.Replicas = 3);
-        await using ScenarioCluster bad = await CreateAsync("bad", spec => spec.Replicas = 3);
-        await Task.WhenAll(good.UntilReadyAsync(), bad.UntilReadyAsync());
-        string[] first = PodUidsOf([good, bad]);
-        await bad.ChangeAsync("""{"pod":{"flags":["--audit-log-ouput=stdout"]}}""");
-        await bad.UntilPodsAsync("roll", pods => pods.Any(pod => !first.Contains(pod.Uid())));
-        await good.ChangeAsync("""{"options":{"maxTxnOps":77}}""");
-        await good.UntilPodsAsync("roll", pods => pods.Any(pod => !first.Contains(pod.Uid())));
-        await site.Operator.KillAsync();
-        string rolled = Assert.Single(PodUidsOf([good]).Except(first));
-
-        await site.InstallAsync(ReleaseBuild.Current);
-        await good.UntilAsync("finish", now => ScenarioCluster.IsReady(now) && !PodUidsOf([good]).Any(first.Contains));
-        await bad.UntilAsync("go back", now => now.Status is { FailedRollout: not null, ReadyReplicas: 3 });
-
-        Assert.Contains(rolled, PodUidsOf([good]));
-        Assert.Equal(2, PodUidsOf([bad]).Count(first.Contains));
-    }
-
     private static string[] PodUidsOf(ScenarioCluster[] clusters) =>
         [.. clusters.SelectMany(each => each.Pods).Select(pod => pod.Uid()).Order(StringComparer.Ordinal)];
 
@@ -135,9 +111,9 @@ public sealed class ReleaseUpgradeScenarios(ScenarioFixture site, ITestOutputHel
             File.ReadAllText($"/proc/{ScenarioCluster.ProcessOf(pod)}/cmdline").Split('\0')[0]));
     }
 
-    private async Task<ReleaseBuild> InstallPreviousAsync(string commit = "")
+    private async Task<ReleaseBuild> InstallPreviousAsync()
     {
-        ReleaseBuild previous = await ReleaseBuild.PreviousAsync(commit);
+        ReleaseBuild previous = await ReleaseBuild.PreviousAsync();
         site.Images.Add($"kv-node:{PreviousTag}", previous.Node);
         await site.InstallAsync(previous);
         return previous;

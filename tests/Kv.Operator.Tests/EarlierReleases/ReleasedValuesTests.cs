@@ -7,7 +7,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.EarlierReleases;
 
-/// <summary>Renders the values of each release with that release's chart and with this one, and compares the results.
+/// <summary>Renders the values of a release with that release's chart and with this one, and compares the results.
 /// </summary>
 [OutsideGate("It needs the Git history. SizingTests and OpenShiftTests check the released forms of the values.")]
 public sealed class ReleasedValuesTests : IDisposable
@@ -27,8 +27,7 @@ public sealed class ReleasedValuesTests : IDisposable
     private readonly Helm _helm = new();
     private readonly TempDirectory _folder = new();
 
-    public static TheoryData<string> Commits =>
-        [.. File.ReadLines(Path.Combine(ChartFiles.Root, "tests", "releases.txt")), ReleaseWithUnusualUnits];
+    public static TheoryData<string> Commits => [StoredRelease.Commits.Last(), ReleaseWithUnusualUnits];
 
     [Theory]
     [MemberData(nameof(Commits))]

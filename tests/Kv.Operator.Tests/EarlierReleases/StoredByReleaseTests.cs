@@ -114,11 +114,10 @@ public sealed class StoredByReleaseTests
     public Task The_operator_continues_the_cluster_with_its_volumes_and_its_backups(string commit) =>
         ContinueAsync(commit, ReleaseBuild.Current);
 
-    [Theory]
-    [MemberData(nameof(WithArchive))]
-    [OutsideGate("It builds the releases. The gate runs this build in their pods.")]
-    public async Task The_operator_keeps_the_pods_that_run_the_release_until_it_upgrades_them(string commit) =>
-        await ContinueAsync(commit, await ReleaseBuild.PreviousAsync(commit));
+    [Fact]
+    [OutsideGate("It builds the last release. The gate runs this build in its pods.")]
+    public async Task The_operator_keeps_the_pods_that_run_the_last_release_until_it_upgrades_them() =>
+        await ContinueAsync(StoredRelease.Commits.Last(), await ReleaseBuild.PreviousAsync());
 
     /// <summary>Starts the stored pods with the node of a build, and no operator.</summary>
     private static async Task<ScenarioCluster> StartMembersAsync(

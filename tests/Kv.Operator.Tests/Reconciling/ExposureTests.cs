@@ -4,7 +4,6 @@ using Kv.Operator.Api;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Tests.Charts;
 using Kv.Operator.Tests.Programs;
-using Kv.Operator.Tests.Scenarios;
 using static System.StringComparison;
 
 namespace Kv.Operator.Tests.Reconciling;
@@ -111,7 +110,13 @@ public sealed class ExposureTests
             replicas, new TlsSpec { Client = new() { RequireClientCertificate = true }, Peer = new() });
         await harness.SettleAsync();
         string[] before = PodsOf(harness);
-        harness.Api.Change<V1Pod>("demo-0", OperatorUpgradeScenarios.MakeEarlier);
+        harness.Api.Change<V1Pod>("demo-0", pod =>
+        {
+            // Release 10.0.0 gave a pod neither of these settings.
+            V1Container node = pod.Spec.Containers[0];
+            node.Args = [.. node.Args.Where(each => !each.StartsWith("--peer-cert-allowed", Ordinal))];
+            node.Env = [.. node.Env.Where(each => !each.Name.StartsWith("ETCDCTL_", Ordinal))];
+        });
 
         await harness.RunAsync(minutes: 5);
 

@@ -14,14 +14,11 @@ internal sealed record ReleaseBuild(string Node, string Operator, string Definit
         Path.Combine(AppContext.BaseDirectory, "crds"),
         OperatorManifest.RulesPath);
 
-    /// <summary>A release in <c>tests/releases.txt</c>, by default the last. It is built unless it is in the cache.
-    /// </summary>
-    public static async Task<ReleaseBuild> PreviousAsync(string commit = "")
+    /// <summary>The last release in <c>tests/releases.txt</c>. It is built unless it is in the cache.</summary>
+    public static async Task<ReleaseBuild> PreviousAsync()
     {
         string script = Path.Combine(ChartFiles.Root, "tests", "tools", "get-release.sh");
-        string folder = (await Tool.RunAsync(
-            new ProcessStartInfo("bash", commit.Length > 0 ? [script, commit] : [script]),
-            TimeSpan.FromMinutes(8))).Trim();
+        string folder = (await Tool.RunAsync(new ProcessStartInfo("bash", [script]), TimeSpan.FromMinutes(8))).Trim();
         return new ReleaseBuild(
             $"{folder}/node/kv-node", $"{folder}/operator/kv-operator", $"{folder}/crds", $"{folder}/rules.yaml");
     }

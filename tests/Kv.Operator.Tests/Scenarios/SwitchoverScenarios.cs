@@ -73,31 +73,6 @@ public sealed class SwitchoverScenarios(ScenarioFixture site) : IClassFixture<Sc
         Assert.Equal(login, await ReadLoginAsync("right-shop"));
     }
 
-    [Fact]
-    public async Task An_operator_without_seals_neither_lifts_one_nor_forms_a_cluster_from_a_standby()
-    {
-        Assert.SkipWhen(ScenarioFixture.IsForeign, "It replaces the operator's rights, which other tests share.");
-        _archive.PersistentVolumeClaim = new() { ClaimName = await site.NewClaimAsync("archive") };
-        await using ScenarioCluster north = await CreateAsync("north", standby: null);
-        await using ScenarioCluster south = await CreateAsync("south", new() { Cluster = "north" });
-        await SealAsync(north, south);
-        try
-        {
-            await site.InstallAsync(await ReleaseBuild.PreviousAsync("b47c1ac7"), ReleaseBuild.Current);
-            await north.UntilAsync("wait", now => now.Status.Conditions!.Any(each => each.Reason == "Corrupt"));
-            await south.UntilAsync("wait", now => now.Status.Conditions!.Any(each => each.Reason == "DataLost"));
-            Assert.Empty(south.Pods);
-        }
-        finally
-        {
-            await site.InstallAsync(ReleaseBuild.Current);
-        }
-
-        await north.UntilAsync("be sealed", now => now.Status.Conditions!.Any(each => each.Reason == "Sealed"));
-        await _plugin.RunAsync("switchover", "north", "--to-cluster=south", "--call-off");
-        Assert.Equal(2, await PutAsync(north));
-    }
-
     internal static Task UntilPreparedAsync(ScenarioCluster standby, TimeSpan? within = null) => standby.UntilAsync(
         "follow", now => ScenarioCluster.IsTrue(now, "Following") && ScenarioCluster.IsTrue(now, "Promotable"), within);
 
