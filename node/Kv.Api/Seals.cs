@@ -10,8 +10,8 @@ namespace Kv;
 /// </code></summary>
 public static class Seals
 {
-    /// <summary>With Maintenance.Alarm, this header allows changing a seal. With Status, an operator before 10.5.0
-    /// asks for the seal's ID.</summary>
+    /// <summary>With Maintenance.Alarm, this header allows changing a seal. With Status, it asks for the
+    /// seal's ID, and an answer shows that the member is not etcd.</summary>
     public const string Header = "kv-seal";
 
     /// <summary>The answer of a member that can be sealed, but is not.</summary>

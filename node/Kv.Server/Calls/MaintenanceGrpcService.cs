@@ -27,7 +27,6 @@ internal sealed class MaintenanceGrpcService(
 {
     private const int SnapshotPieceBytes = 64 * 1024;
 
-    private readonly StatusHeaders _extras = new(member, leadership.View.Rank);
     private readonly OneAtATime _hashes = new();
     private readonly OneAtATime _hashesFromMemory = new();
 
@@ -56,9 +55,9 @@ internal sealed class MaintenanceGrpcService(
             return new StatusResponse { IsLearner = member.IsLearner };
         }
 
-        Caller caller = authorizer.RequireUser(context);
-        if (context is GrpcCall call && _extras.For(call, authorizer.IsRoot(caller)) is { Count: > 0 } asked)
-            await context.WriteResponseHeadersAsync(asked);
+        authorizer.RequireUser(context);
+        if (context is GrpcCall call && call.TryGetHeader(Seals.Header, out _))
+            await context.WriteResponseHeadersAsync(new() { { Seals.Header, store.Alarms.Seal ?? Seals.None } });
         return member.ReadStatus();
     }
 

@@ -20,8 +20,7 @@ internal sealed class NodeHealth(
     /// <summary>Reported until the cluster has agreed on a version.</summary>
     public const string Undecided = "not_decided";
 
-    /// <summary>The error in a full member's status. Operators before 10.5.0 look for "memory is nearly"
-    /// and for "alarm" in it.</summary>
+    /// <summary>The error in a full member's status.</summary>
     public const string MemoryFull = "etcdserver: memory is nearly full, so writes are rejected";
 
     // The key need not exist; the check only tests that a lookup works.

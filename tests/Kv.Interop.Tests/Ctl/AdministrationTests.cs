@@ -16,22 +16,6 @@ public sealed class AdministrationTests
     private static readonly NodeProgram[] One = [NodeProgram.Ours];
 
     [Fact]
-    public async Task Only_root_sees_the_addresses_of_other_clients()
-    {
-        await using TestCluster cluster = await TestCluster.StartAsync(One, "--bcrypt-cost", "4");
-        string endpoint = cluster.Nodes["m1"].Endpoint;
-        using var channel = new ClientChannel($"http://{endpoint}");
-        Assert.NotNull((await StatusHeadersAsync(channel, user: null)).Get("kv-clients"));
-        foreach (string command in (string[])["user add root:pw", "user add app:pw", "auth enable"])
-            await CtlRun.AskAsync(endpoint, command);
-
-        Assert.NotNull((await StatusHeadersAsync(channel, "root")).Get("kv-clients"));
-        Metadata ofUser = await StatusHeadersAsync(channel, "app");
-        Assert.Null(ofUser.Get("kv-clients"));
-        Assert.NotNull(ofUser.Get("kv-release"));
-    }
-
-    [Fact]
     public async Task Any_user_can_have_a_member_described_but_only_root_sees_clients_or_moves_the_leader()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(One, "--bcrypt-cost", "4");
@@ -128,16 +112,5 @@ public sealed class AdministrationTests
         AuthenticateResponse login = await new Auth.AuthClient(channel)
             .AuthenticateAsync(new AuthenticateRequest { Name = user, Password = "pw" });
         return new Metadata { { "token", login.Token } };
-    }
-
-    private static async Task<Metadata> StatusHeadersAsync(ClientChannel channel, string? user)
-    {
-        Metadata request = user is null ? [] : await LogInAsync(channel, user);
-        request.Add("kv-clients", "?");
-        request.Add("kv-release", "?");
-        using AsyncUnaryCall<StatusResponse> call =
-            new Maintenance.MaintenanceClient(channel).StatusAsync(new StatusRequest(), request);
-        await call;
-        return await call.ResponseHeadersAsync;
     }
 }

@@ -60,6 +60,9 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
 
     public Action<MemberFacts>? Falsify { get; set; }
 
+    /// <summary>Whether the batches lack the member's time, as those of releases before 10.3.0 do.</summary>
+    public bool SendsNoTime { get; set; }
+
     public bool ConfirmsSnapshots { get; set; } = true;
 
     public long HeldBytes { get; set; } = 1 << 30;
@@ -207,7 +210,7 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
         {
             Backend store = followed.Store.Backend;
             LogBatch batch = cursor.Read(new EntryId(store.Term, store.ConsistentIndex));
-            (batch.IsConfirmed, batch.UnixMilliseconds) = (isConfirmed, NowOf(followed));
+            (batch.IsConfirmed, batch.UnixMilliseconds) = (isConfirmed, SendsNoTime ? 0 : NowOf(followed));
             batch.Facts = await facts.ReadAsync();
             Falsify?.Invoke(batch.Facts);
             yield return LogBatch.Parser.ParseFrom(batch.ToByteArray());

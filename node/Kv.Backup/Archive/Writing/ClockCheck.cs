@@ -6,11 +6,6 @@ namespace Kv.Backup;
 /// archive's entries.</summary>
 internal static class ClockCheck
 {
-    /// <param name="sent">The time that a member sent. Earlier releases send 0, and the archiver's clock is then
-    /// used.</param>
-    public static long TimeOf(long sent, TimeProvider clock) =>
-        sent != 0 ? sent : clock.GetUtcNow().ToUnixTimeMilliseconds();
-
     /// <summary>The <see cref="Worse">worst</see> skew of any other clock against a member's, in milliseconds. It is
     /// positive if the other clock is ahead, and 0 if all clocks agree.</summary>
     /// <param name="offsets">See <see cref="IArchiveSource.ClockOffsets"/>.</param>

@@ -257,8 +257,8 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
             return;
         }
 
-        long now = ClockCheck.TimeOf(batch.UnixMilliseconds, _clock);
-        if (batch.UnixMilliseconds != 0 && !HasGoodClock(follower.MemberId))
+        long now = batch.UnixMilliseconds;
+        if (!HasGoodClock(follower.MemberId))
         {
             batch.Marks.Clear();
             now = long.MaxValue;

@@ -26,6 +26,9 @@ internal sealed class LogFollower(
     Func<ulong, IAsyncEnumerable<LogBatch>> follow, ulong memberId, LogEnd end, CancellationToken token)
     : IAsyncDisposable
 {
+    /// <summary>Why a member that does not send its time is refused.</summary>
+    public const string IsTooOld = "runs a release before 10.3.0, which would send login tokens to the archive";
+
     private const int MarksKeptMax = 16;
     private const ulong SearchedMax = 10_000;
 
@@ -61,8 +64,12 @@ internal sealed class LogFollower(
     }
 
     /// <returns>Null if the stream has ended.</returns>
-    public async Task<LogBatch?> ReadAsync() =>
-        Interlocked.Exchange(ref _first, null) ?? (await _batches.MoveNextAsync() ? _batches.Current : null);
+    public async Task<LogBatch?> ReadAsync()
+    {
+        LogBatch? batch =
+            Interlocked.Exchange(ref _first, null) ?? (await _batches.MoveNextAsync() ? _batches.Current : null);
+        return batch is { UnixMilliseconds: 0 } ? throw new IOException($"the member {MemberId:x} {IsTooOld}") : batch;
+    }
 
     /// <summary>Whether the diverged log has an entry from --force-new-cluster shortly before the archive's end. That
     /// distinguishes a quorum recovery from a cluster that started again without its data.</summary>

@@ -143,10 +143,12 @@ public sealed class RemoteCluster(TakeOptions options, ulong holder, long heldBy
             (HoldResponse held, TimeSpan took) = await CallAsync();
             if (took > TimedMax && !request.WantsMarks)
                 (held, took) = await CallAsync(); // The first call may have had to connect.
+            if (held.UnixMilliseconds == 0)
+                return new Answer(endpoint, null, $"{endpoint} {LogFollower.IsTooOld}");
             long offset =
                 held.UnixMilliseconds - (TimeProvider.System.GetUtcNow() - (took / 2)).ToUnixTimeMilliseconds();
             return options.ClusterId == 0 || held.ClusterId == options.ClusterId
-                ? new Answer(endpoint, held, null, took, held.UnixMilliseconds == 0 || took > TimedMax ? null : offset)
+                ? new Answer(endpoint, held, null, took, took > TimedMax ? null : offset)
                 : new Answer(endpoint, null, $"{endpoint} belongs to the cluster {held.ClusterId:x}");
         }
         catch (RpcException fault)

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Runtime.InteropServices;
 using Kv.Replication;
 using Kvoperator;
 
@@ -75,8 +74,6 @@ internal sealed class SegmentBuilder(int bytesMax)
         }
 
         _entries.Write(batch.Entries.Span[..entry.Start]);
-        if (batch.UnixMilliseconds == 0) // A member of an earlier release sends the tokens.
-            LoginEntry.Blank(MemoryMarshal.AsMemory(_entries.WrittenMemory[^entry.Start..]).Span);
         while (_remembered.TryPeek(out LogMark? next) && next.Index <= last)
             AddMark(_remembered.Dequeue(), now);
         foreach (LogMark mark in batch.Marks)

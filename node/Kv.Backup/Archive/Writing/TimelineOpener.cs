@@ -119,7 +119,7 @@ internal sealed class TimelineOpener(
         options.Log($"taking the first base of the timeline {record.Number}");
         doing($"taking the first base of the timeline {record.Number}");
         BaseRecord first = await _bases.TakeAsync(record.Id, record.ParseClusterId(), segment: 1, cancellationToken);
-        long now = ClockCheck.TimeOf((await hold(cancellationToken))[0].UnixMilliseconds, options.Clock);
+        long now = (await hold(cancellationToken))[0].UnixMilliseconds;
         record = record with { Began = ArchiveTime.ToTime(now) };
         if (record.Parent is { } parent && !keepsData(first))
         {

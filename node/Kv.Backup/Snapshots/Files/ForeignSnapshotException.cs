@@ -1,7 +1,6 @@
 namespace Kv.Backup;
 
-/// <summary>The snapshot location holds a file or object that does not belong to this owner. Operators before
-/// 10.5.0 read the owner from the message, so keep its wording.</summary>
+/// <summary>The snapshot location holds a file or object that does not belong to this owner.</summary>
 public sealed class ForeignSnapshotException(string message, string? ownerUid) : IOException(message)
 {
     /// <summary>Null if the file has no owner.</summary>

@@ -39,8 +39,7 @@ public sealed class SnapshotTaker(SnapshotStorage storage, TakeOptions options)
 
     private async Task<(StoredSnapshotInfo, Uri?)> TakeAsync(CancellationToken cancellationToken)
     {
-        // The operator verifies a file this way if the image's tag names no release. Operators before 10.5.0 always
-        // do, and look for "no member responded".
+        // The operator of release 10.6.0 verifies a file this way if the image's tag names no release.
         if (options.Endpoints.Count == 0)
         {
             throw new MissingSnapshotException(
