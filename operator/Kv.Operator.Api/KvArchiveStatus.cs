@@ -75,26 +75,9 @@ public sealed class KvArchiveStatus : ApiModel
     [Description("The timeline of that trial restore.")]
     public int? VerifiedTimeline { get; set; }
 
-    [Description("What the restore in the kvoperator.io/recover annotation would lead to.")]
-    public KvDryRunStatus? DryRun { get; set; }
-}
-
-public sealed class KvDryRunStatus : ApiModel
-{
-    [Description("Value of the annotation.")]
-    public string? Request { get; set; }
-
-    [Description("The result in words.")]
-    public string? Message { get; set; }
-
-    [Description("True if the moment cannot be restored.")]
-    public bool? Failed { get; set; }
-
-    [Description("The timeline that has the moment. Unset until the dry run has succeeded.")]
-    public int? Timeline { get; set; }
-
-    [Description("Revision at the moment.")]
-    public long? Revision { get; set; }
+    [PreserveUnknownFields]
+    [Description("Only the operator of release 10.6.0 uses this field.")]
+    public KvRetiredStatus? DryRun { get; set; }
 }
 
 public sealed class KvPredecessorStatus : ApiModel

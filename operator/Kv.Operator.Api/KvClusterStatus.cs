@@ -120,8 +120,9 @@ public sealed class KvClusterStatus : ApiModel
     [Description("The most recent finished restore in place or recovery from quorum loss.")]
     public KvPastRecoveryStatus? LastRecovery { get; set; }
 
-    [Description("What became of the kvoperator.io/recover annotation.")]
-    public KvRecoverRequestStatus? RecoverRequest { get; set; }
+    [PreserveUnknownFields]
+    [Description("Only the operator of release 10.6.0 uses this field.")]
+    public KvRetiredStatus? RecoverRequest { get; set; }
 
     [ItemsMaximum(32)]
     [Description("The volumes that restores have set aside, the newest first. They are kept until you delete them.")]
@@ -304,7 +305,7 @@ public sealed class KvOperationStatus : ApiModel
 /// <summary>The progress of a recovery, saved before each step.</summary>
 public sealed class KvRecoveryStatus : ApiModel
 {
-    [Description("Value of the kvoperator.io/recover annotation that requested the recovery, or else kvr/NAME.")]
+    [Description("What requested the recovery, as kvr/NAME.")]
     public string? Request { get; set; }
 
     [Description("UID of the KvRestore.")]
@@ -348,7 +349,7 @@ public sealed class KvRecoveryStatus : ApiModel
 
 public sealed class KvPastRecoveryStatus : ApiModel
 {
-    [Description("Value of the kvoperator.io/recover annotation that requested the recovery, or else kvr/NAME.")]
+    [Description("What requested the recovery, as kvr/NAME.")]
     public string? Request { get; set; }
 
     [Description("UID of the KvRestore.")]

@@ -119,22 +119,7 @@ public sealed class KvOldVolume : ApiModel
     public int? Recovery { get; set; }
 }
 
-/// <summary>The outcome of the request in the annotation <c>kvoperator.io/recover</c>.</summary>
-public sealed class KvRecoverRequestStatus : ApiModel
-{
-    [Description("Value of the annotation.")]
-    public string? Value { get; set; }
-
-    [Description("UID of the KvRestore that the annotation has confirmed.")]
-    public string? RestoreUid { get; set; }
-
-    [Description("Why the annotation has no effect.")]
-    public string? Problem { get; set; }
-
-    [Description("True if the request has been handled before, and so needs no correction.")]
-    public bool? Ignored { get; set; }
-
-    [ItemsMaximum(64)]
-    [Description("Hashes of the last confirmed requests. None of them runs again.")]
-    public IList<string>? Handled { get; set; }
-}
+/// <summary>A part of the status in which the operator of 10.6.0 follows the annotation <c>kvoperator.io/recover</c>.
+/// That operator runs with this release's CRDs during an upgrade and after a rollback. If the API server dropped these
+/// parts, it would forget which values of the annotation it has already carried out.</summary>
+public sealed class KvRetiredStatus : ApiModel;

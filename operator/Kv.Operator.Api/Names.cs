@@ -57,8 +57,8 @@ public static class Names
     /// <summary>A user changes the value of this annotation on a cluster to request a rotation of its CA.</summary>
     public const string RotateAuthority = "kvoperator.io/rotate-authority";
 
-    /// <summary>On a cluster, this annotation requests a recovery from a lost quorum, or a restore from the archive.
-    /// The KvRestore that the operator creates for the request gets the same annotation.</summary>
+    /// <summary>This annotation is retired. Up to release 10.6.0, it requested a restore of a cluster, and marked the
+    /// KvRestore that the operator created for that request.</summary>
     public const string Recover = "kvoperator.io/recover";
 
     /// <summary>This annotation is on a claim on which no member has run yet. Its value is the UID of the KvRestore

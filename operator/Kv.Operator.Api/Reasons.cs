@@ -41,7 +41,6 @@ public static class Reasons
     public const string VolumeLost = nameof(VolumeLost);
     public const string DataLost = nameof(DataLost);
     public const string RestoreFailed = nameof(RestoreFailed);
-    public const string RecoveryRefused = nameof(RecoveryRefused);
     public const string RecoveryFailed = nameof(RecoveryFailed);
 
     // A rollout or another planned change cannot go on.
@@ -69,7 +68,6 @@ public static class Reasons
     public const string NoneLeft = nameof(NoneLeft);
     public const string IdentityMismatch = nameof(IdentityMismatch);
     public const string IdentityMissing = nameof(IdentityMissing);
-    public const string ImageTooOld = nameof(ImageTooOld);
     public const string RetentionStalled = nameof(RetentionStalled);
     public const string PodNotRunning = nameof(PodNotRunning);
     public const string Behind = nameof(Behind);

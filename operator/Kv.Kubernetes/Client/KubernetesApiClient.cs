@@ -149,24 +149,7 @@ public sealed class KubernetesApiClient : IKubernetesClient
             },
         };
         request.With("force", isApply && options.Force ? "true" : null);
-        try
-        {
-            return await _transport.SendAsync<TEntity>(With(request, options), cancellationToken);
-        }
-        catch (KubernetesException exception) when (exception.IsForbidden
-            && exception.Message.Contains("cannot patch resource", StringComparison.Ordinal)
-            && patch is { Type: V1Patch.PatchType.MergePatch, Content: JsonObject change })
-        {
-            // RBAC roles that were written for earlier releases allow update but not patch. So the patch is applied
-            // here, and the object is sent back whole. It is handled as raw JSON, to keep the fields that the models
-            // lack.
-            string whole = ApiPath.OfObject(EntityKind.Of<TEntity>(), @namespace, name);
-            var read = new ApiRequest(HttpMethod.Get, whole) { Verb = "get" };
-            JsonObject stored = await _transport.SendAsync<JsonObject>(read, cancellationToken);
-            byte[] changed = KubernetesJson.SerializeToUtf8Bytes(MergePatches.Apply(stored, change));
-            var update = new ApiRequest(HttpMethod.Put, path) { Verb = "update", Body = changed };
-            return await _transport.SendAsync<TEntity>(With(update, options), cancellationToken);
-        }
+        return await _transport.SendAsync<TEntity>(With(request, options), cancellationToken);
     }
 
     public async Task<bool> DeleteAsync<TEntity>(

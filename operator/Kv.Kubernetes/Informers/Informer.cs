@@ -139,14 +139,6 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
                 if (reflector.Forget() == ForgetOutcome.Again)
                     await RestAsync(pause, exception.Message, cancellationToken);
             }
-            catch (KubernetesException exception)
-                when (_options.IsOptional && (exception.IsNotFound || exception.IsForbidden))
-            {
-                OnContact(@namespace);
-                MarkSynced();
-                reflector.Forget();
-                await RestAsync(pause, exception.Message, cancellationToken);
-            }
             catch (Exception exception) when (RequestFailures.Include(exception))
             {
                 await RestAsync(pause, exception.Message, cancellationToken);

@@ -14,9 +14,6 @@ public sealed record InformerOptions
     /// <inheritdoc cref="ListOptions.MetadataOnly"/>
     public bool MetadataOnly { get; init; }
 
-    /// <summary>Whether the cache counts as synced while the kind is not installed or may not be listed.</summary>
-    public bool IsOptional { get; init; }
-
     /// <summary>How often all objects are redelivered to listeners as a safety net, with 10% jitter. Null disables
     /// resync.</summary>
     public TimeSpan? ResyncEvery { get; init; } = TimeSpan.FromHours(10);

@@ -111,18 +111,18 @@ internal sealed class OperatorService(
             // member, so after the operator starts, the revocation must not wait for the cluster's turn among the
             // periodic passes.
             .Watches<V1KvUser>(
-                _followed with { IsOptional = true },
+                _followed,
                 user => [new ObjectKey(user.Namespace(), user.Spec.Cluster)],
                 ChangeFilters.ByIntent)
             .Watches<V1KvRestore>(
-                cached.Restores,
+                cached.Clusters,
                 restore => [new ObjectKey(restore.Namespace(), restore.Spec.Cluster)],
                 ChangeFilters.ByIntent));
 
-        Informer<V1KvRestore> restores = runtime.GetInformer<V1KvRestore>(cached.Restores);
+        Informer<V1KvRestore> restores = runtime.GetInformer<V1KvRestore>(cached.Clusters);
         runtime.AddController(
             services.GetRequiredService<KvRestoreController>(),
-            new ControllerOptions { Name = "kvrestore", Informer = cached.Restores },
+            new ControllerOptions { Name = "kvrestore", Informer = cached.Clusters },
             builder => builder.Watches<V1KvCluster>(
                 cached.Clusters,
                 cluster => restores.List().Where(each => each.Spec.Cluster == cluster.Name())

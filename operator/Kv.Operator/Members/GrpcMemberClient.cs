@@ -6,7 +6,6 @@ using Etcdserverpb;
 using Grpc.Core;
 using Kv.Client;
 using Kv.Operator.Clusters.Model;
-using Kv.Operator.Members.EarlierReleases;
 using Kvoperator;
 
 namespace Kv.Operator.Members;
@@ -327,9 +326,8 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         return MemberDescriptions.ToReport(member.Member, state, list);
     }
 
-    /// <summary>Asks a member for its state with kv-node's own gRPC service MemberState. etcd and earlier releases of
-    /// kv-node lack that service, so their state is put together from Maintenance.Status and the HTTP page
-    /// /version.</summary>
+    /// <summary>Asks a member for its state with kv-node's own gRPC service MemberState. etcd lacks that service, so
+    /// its state is put together from Maintenance.Status and the HTTP page /version.</summary>
     private async Task<MemberDescription> DescribeAsync(
         MemberEndpoint member, CallOptions options, CancellationToken cancellationToken)
     {
@@ -341,9 +339,9 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         catch (RpcException exception) when (exception.StatusCode == StatusCode.Unimplemented)
         {
             Task<string> version = channels.ClusterVersionAsync(member, QueryTimeout, cancellationToken);
-            MemberDescription state = await StatusHeaders.DescribeAsync(invoker, options);
-            state.ClusterVersion = await version;
-            return state;
+            StatusResponse status =
+                await new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options);
+            return MemberDescriptions.OfEtcd(status, await version);
         }
     }
 

@@ -11,6 +11,15 @@ internal static class MemberDescriptions
 {
     private const int ComparedMax = 16;
 
+    /// <summary>Describes a member that lacks the service MemberState, from its response to Maintenance.Status.
+    /// </summary>
+    public static MemberDescription OfEtcd(StatusResponse status, string clusterVersion) => new()
+    {
+        Status = status,
+        ClusterVersion = clusterVersion,
+        HasAlarms = status.Errors.Any(error => error.Contains("alarm", StringComparison.OrdinalIgnoreCase)),
+    };
+
     /// <summary>Builds the report about one member from its gRPC responses, in the types from which the operator plans
     /// its next action.</summary>
     /// <param name="members">The cluster's member list as this member returned it; null if the member could not return

@@ -106,8 +106,8 @@ internal sealed class ConditionProblems(HealthFacts facts)
     {
         _ when facts.IsAsleep || facts.IsStandby => null,
 
-        // The owner has suspended the schedule, keeps the private key elsewhere, or has chosen an old image.
-        Reasons.Suspended or Reasons.IdentityMissing or Reasons.ImageTooOld =>
+        // The owner has suspended the schedule, or keeps the private key elsewhere.
+        Reasons.Suspended or Reasons.IdentityMissing =>
             AsNote(DerivedKinds.BackupUnconfirmed) with { Steps = $"Nothing, if you have chosen this." },
         Reasons.Starting => HasLasted(StartMax, condition) ? DerivedKinds.ArchiveFailing : null,
         _ => ProblemAfter(CheckMax, condition, DerivedKinds.BackupUnconfirmed),

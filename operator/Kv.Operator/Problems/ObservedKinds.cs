@@ -44,12 +44,18 @@ internal static class ObservedKinds
         $"Restart the clients that still use the old CA, and follow the message.",
         Link("Rotate the CA", "security.md#rotate-the-ca"));
 
+    public static ProblemKind RecoveryRefused { get; } = new(
+        nameof(RecoveryRefused), Urgencies.Soon,
+        $"Remove the annotation {Code(Names.Recover)}, which has no effect. If you need a restore, run the command " +
+        $"that the message names.",
+        Link("Restore a backup", "backup/README.md"));
+
     public static ProblemKind CertificateExpiring { get; } =
         DerivedKinds.CertificateExpired with { Reason = nameof(CertificateExpiring), Urgency = Urgencies.Today };
 
     public static IReadOnlyList<ProblemKind> All { get; } =
     [
         PrefixFull, PrefixOverQuota, QuotasNotEnforced, SnapshotFailed, DeletionFailed, UserRefused, RotationWaiting,
-        CertificateExpiring,
+        RecoveryRefused, CertificateExpiring,
     ];
 }

@@ -157,11 +157,6 @@ internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceTex
             $"{Link($"Correct {Code("fromSnapshot")}", "backup/disaster.md#if-that-fails")}, fix the file, PVC, " +
             $"Secret or pod that the message names, or raise {Code("spec.storage.size")}. The operator retries."),
         new(
-            Reasons.RecoveryRefused,
-            $"The {Code("recover")} annotation is invalid, has failed, or was used before.",
-            $"Read the message, then remove the annotation or " +
-            $"{Link("ask again", "reference/restore.md#the-annotation")}."),
-        new(
             Reasons.RecoveryFailed,
             $"The survivor cannot copy its data, or has lost it.",
             $"Raise {Code("spec.storage.size")}, or {Link("recover from a snapshot", "backup/restore.md")}."),

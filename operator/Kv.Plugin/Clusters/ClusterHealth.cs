@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Kv.Operator.Api;
-using Kv.Plugin.EarlierReleases;
 using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 
@@ -47,8 +46,6 @@ internal sealed class ClusterHealth
         {
             bool isOldSource = Cluster is { IsAsleep: true, IsReplaced: true };
             string message = isOldSource ? Cluster.HibernationNotice : Cluster.Status.Text(StatusField.Message);
-            if (Cluster.HasStoppedFollowing)
-                message = PromotableText.RemoveFrom(message);
 
             // The message of a ready cluster either calls the cluster healthy, or sums up its problems.
             bool isWell = !NeedsAttention && BeganEmpty is null;

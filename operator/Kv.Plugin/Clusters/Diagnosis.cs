@@ -1,7 +1,6 @@
 using Kv.Operator.Api;
 using Kv.Operator.Problems;
 using Kv.Plugin.Advising;
-using Kv.Plugin.EarlierReleases;
 using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
@@ -64,11 +63,8 @@ internal static class Diagnosis
         return (isComplete ? listed : ProblemList.Of(ClusterFacts.Of(cluster))).Select(Problem.From);
     }
 
-    private static Problem ForUser(Problem problem, ClusterView cluster) => problem with
-    {
-        Message = cluster.HasStoppedFollowing ? PromotableText.RemoveFrom(problem.Message) : problem.Message,
-        Command = NextCommands.For(problem, cluster),
-    };
+    private static Problem ForUser(Problem problem, ClusterView cluster) =>
+        problem with { Command = NextCommands.For(problem, cluster) };
 
     /// <summary>Whether another cluster's snapshots deserve a note. They do not if the status shows the note of
     /// <see cref="EarlierLife"/> instead, or if this cluster has since been restored, promoted or replaced.</summary>

@@ -32,7 +32,7 @@ internal sealed record EarlierLife(ClusterView Cluster, JsonNode? Timeline)
         if (!beganEmpty || !cluster.Says(ConditionTypes.ForeignBackups))
             return null;
 
-        // An earlier release does not report an earlier life, but may list its timelines.
+        // Timelines from before release 10.6.0 do not record an empty start, so the status only lists them.
         JsonNode? foreign = cluster.Status.Items(StatusField.ArchiveEarlierTimelines)
             .LastOrDefault(each => each.Text(TimelineField.ClusterId) is { Length: > 0 } id && id != cluster.Id);
         return new EarlierLife(cluster, foreign);

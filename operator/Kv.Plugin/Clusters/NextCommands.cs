@@ -58,7 +58,8 @@ internal static class NextCommands
         return reason switch
         {
             _ when CuredInSpec.Contains(reason) => $"kubectl edit kvcluster {cluster} {Kubectl.ManagerFlag}",
-            Reasons.RecoveryRefused => $"kubectl annotate kvcluster {cluster} {Kubectl.ManagerFlag} {Names.Recover}-",
+            nameof(ObservedKinds.RecoveryRefused) =>
+                $"kubectl annotate kvcluster {cluster} {Kubectl.ManagerFlag} {Names.Recover}-",
             Reasons.DataLost or Reasons.UpgradeSnapshotFailed or Reasons.EarlierLife => $"kubectl kv backups {cluster}",
             Reasons.Sealed => $"kubectl kv switchover {cluster} --to-context OTHER-SITE",
             Reasons.Replaced => $"kubectl kv hibernate {cluster}",

@@ -265,7 +265,7 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
                 "entry named identity");
         }
 
-        return new JobError(error) { IsNotInArchive = message.Text("reason") == nameof(JobFailure.NotInArchive) };
+        return new JobError(error) { MayBeInOlderArchive = message.Text("reason") == nameof(JobFailure.NotInArchive) };
     }
 
     /// <summary>Waits until the Job's main container has ended. The Job's own status does not help, because a Job never

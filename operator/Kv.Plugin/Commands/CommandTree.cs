@@ -3,7 +3,6 @@ using System.CommandLine.Help;
 using System.Text.Json.Nodes;
 using Grpc.Core;
 using Kv.Plugin.Clusters;
-using Kv.Plugin.EarlierReleases;
 using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
@@ -71,7 +70,7 @@ internal sealed class CommandTree
             when (exception is PluginException or RpcException or IOException or UnauthorizedAccessException)
         {
             string cause = (exception as RpcException)?.Status.Detail ?? exception.Message;
-            foreach (string line in $"Error: {PromotableText.RemoveFrom(cause)}".Split('\n'))
+            foreach (string line in $"Error: {cause}".Split('\n'))
                 Screen.Note(line);
             return 1;
         }

@@ -17,7 +17,7 @@ internal sealed class StandbyCommand(
     ClusterChange source, ClusterChange standby, StandbyPlan plan, StandbyChoices choices)
 {
     /// <summary>How long to wait for an old source to stop its members and set its volumes aside. The wait needs a
-    /// limit because an operator of an earlier release never does that.</summary>
+    /// limit because the operator may be down.</summary>
     private static readonly TimeSpan SetAsideMax = TimeSpan.FromMinutes(5);
 
     /// <summary>The annotations that a past switchover has left on the old source. They are removed, so that they do
@@ -195,8 +195,8 @@ internal sealed class StandbyCommand(
             SetAsideMax, each => each.Id == "", each => each.Status.Text(StatusField.Message)))
         {
             throw new PluginException(
-                $"{standby.Title} has not set its volumes aside yet. That needs an operator of release 10.5.0 or " +
-                $"later at its site. Run kubectl kv status {plan.Target.Arguments}, and then this command again");
+                $"{standby.Title} has not set its volumes aside yet. " +
+                $"Run kubectl kv status {plan.Target.Arguments}, and then this command again");
         }
     }
 

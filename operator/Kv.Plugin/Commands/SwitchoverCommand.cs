@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Kv.Operator.Api;
 using Kv.Plugin.Clusters;
-using Kv.Plugin.EarlierReleases;
 using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
@@ -61,7 +60,7 @@ internal sealed class SwitchoverCommand(ClusterChange source, ClusterChange stan
         }
         else if (callsOff || failure is not null)
         {
-            standby.Screen.Line(PromotableText.RemoveFrom($"{failure} Calling the switchover off."), Tone.Bad);
+            standby.Screen.Line($"{failure} Calling the switchover off.", Tone.Bad);
             await standby.Kubectl.PatchAsync(entity, JsonPaths.Nest(RestoreField.CallOff, true));
         }
 
@@ -154,8 +153,7 @@ internal sealed class SwitchoverCommand(ClusterChange source, ClusterChange stan
         standby.Screen.Line(MoveNotice(to), Tone.Strong);
 
         // The source must stop, because a sealed cluster still answers reads, and would keep its watchers waiting.
-        bool mayStopItself = !IsEarlierRelease(from) && !IsEarlierRelease(to);
-        if (mayStopItself && await source.HappensWithinAsync(SelfStopMax, IsStopping))
+        if (await source.HappensWithinAsync(SelfStopMax, IsStopping))
         {
             source.Screen.Line("The source stops its members, and keeps their volumes.");
         }

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Diagnostics;
 using Google.Protobuf;
 using Grpc.Core;
 using Kv.Plugin.Kube;
@@ -9,8 +8,7 @@ using Kvoperator;
 
 namespace Kv.Plugin.Commands;
 
-/// <summary>Shows which key prefixes fill the store, from the counts that a member keeps. etcd and earlier releases
-/// keep no such counts, so with those members the command reads all values instead.</summary>
+/// <summary>Shows which key prefixes fill the store, from the counts that a member keeps.</summary>
 internal static class TopCommand
 {
     private const int RowsMax = 1000;
@@ -21,8 +19,8 @@ internal static class TopCommand
     private static readonly Option<int> Limit = Invocation.Number("--limit", "the rows to show", 20);
     private static readonly Option<bool> Callers = new("--callers") { Description = "show the member's callers" };
 
-    private static readonly Option<int> History = Invocation.Number(
-        "--history", "the most revisions to read from a member that does not count its usage", 1_000_000);
+    /// <summary>This flag has no effect. It is accepted so that scripts for release 10.6.0 keep working.</summary>
+    private static readonly Option<string> History = new("--history") { Hidden = true };
 
     private static readonly Option<string> Order = new Option<string>("--sort")
     {
@@ -51,20 +49,12 @@ internal static class TopCommand
             Separator = $"{separator}",
             Limit = RowsMax,
         };
-        try
-        {
-            PrefixesResponse usage =
-                await new StoreUsage.StoreUsageClient(calls).PrefixesAsync(request, cancellationToken: run.Interrupted);
-            if (run.Of(Callers))
-                ShowCallers(run, usage.Callers);
-            else
-                ShowUsage(run, usage);
-        }
-        catch (RpcException exception) when (exception.StatusCode == StatusCode.Unimplemented)
-        {
-            await ScanAsync(run, calls, (byte)separator);
-        }
-
+        PrefixesResponse usage =
+            await new StoreUsage.StoreUsageClient(calls).PrefixesAsync(request, cancellationToken: run.Interrupted);
+        if (run.Of(Callers))
+            ShowCallers(run, usage.Callers);
+        else
+            ShowUsage(run, usage);
         return 0;
     }
 
@@ -80,7 +70,7 @@ internal static class TopCommand
             return;
         }
 
-        ShowPrefixes(run, usage.Prefixes, "HISTORY");
+        ShowPrefixes(run, usage);
         run.Screen.Line("WRITES and HISTORY count old values and deletions, which stay until the next compaction.");
         if (usage.Quotas.Count == 0)
             return;
@@ -131,11 +121,11 @@ internal static class TopCommand
         return sorted.Take(run.Of(Limit));
     }
 
-    private static void ShowPrefixes(Invocation run, IReadOnlyList<PrefixRow> rows, string lastColumn) =>
+    private static void ShowPrefixes(Invocation run, PrefixesResponse usage) =>
         run.Screen.Table(
-            ["PREFIX", "KEYS", "BYTES", "WRITES", lastColumn],
-            Largest(run, rows).Select(each => Row(each.Prefix, [each], Tone.Plain))
-                .Append(Row($"all {Screen.Count(rows.Count)}", rows, Tone.Strong)));
+            ["PREFIX", "KEYS", "BYTES", "WRITES", "HISTORY"],
+            Largest(run, usage.Prefixes).Select(each => Row(each.Prefix, [each], Tone.Plain))
+                .Append(Row($"all {Screen.Count(usage.Prefixes.Count)}", usage.Prefixes, Tone.Strong)));
 
     private static (string[], Tone) Row(string prefix, IReadOnlyList<PrefixRow> parts, Tone tone) =>
     (
@@ -144,42 +134,4 @@ internal static class TopCommand
             Screen.Count(parts.Sum(each => each.OldRevisions)), Screen.Bytes(parts.Sum(each => each.HistoryBytes)),
         ],
         tone);
-
-    private static async Task ScanAsync(Invocation run, CallInvoker calls, byte separator)
-    {
-        if (run.Of(Callers))
-            throw new PluginException("this member does not count callers. Upgrade the cluster");
-        var usage = new PrefixUsage(run.Of(Depth), separator);
-        var quiet = Stopwatch.StartNew();
-        await usage.MeasureAsync(calls, run.Of(Prefix) ?? "", run.Of(History), Show, run.Interrupted);
-        PrefixRow[] rows =
-        [
-            .. usage.Prefixes.Select(each => new PrefixRow
-            {
-                Prefix = each.Key,
-                Keys = each.Value.Keys,
-                Bytes = each.Value.Bytes,
-                OldRevisions = each.Value.Writes,
-                HistoryBytes = each.Value.WrittenBytes,
-            }),
-        ];
-        if (run.WantsData)
-        {
-            run.WriteData(UsageFacts.Of(Largest(run, rows), quotas: []));
-            return;
-        }
-
-        ShowPrefixes(run, rows, "WRITTEN");
-        run.Screen.Line(usage.Revisions is (var first and > 0, var last)
-            ? $"Writes are those of the revisions {first} to {last}. They take up space until they are compacted."
-            : "The history has no writes since the last compaction.");
-
-        void Show(long keys)
-        {
-            if (quiet.Elapsed.TotalSeconds < 2)
-                return;
-            Screen.Note($"Read {Screen.Count(keys)} keys.");
-            quiet.Restart();
-        }
-    }
 }

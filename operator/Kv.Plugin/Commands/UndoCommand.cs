@@ -61,7 +61,7 @@ internal static class UndoCommand
     {
         run.Screen.Line("Replaying the archive in a Job. The cluster does not change yet.");
         (UndoOutput listing, JobError? failure) = await RunJobAsync(job, flags);
-        if (failure is { MayBeInOlderArchive: true } && ChooseEarlier(job.Cluster, moment, failure) is { } earlier)
+        if (failure is { MayBeInOlderArchive: true } && ChooseEarlier(job.Cluster, failure) is { } earlier)
         {
             run.Screen.Line($"The archive of {run.Name} lacks that moment. Replaying {earlier.Title} in a Job.");
             job = await ArchiveJob.PrepareAsync(run, "undo", earlier);
@@ -109,19 +109,12 @@ internal static class UndoCommand
     /// <summary>Returns the archive to try after the cluster's own archive has turned out to lack the moment. Returns
     /// null if the cluster was never promoted, and throws if the user must act before a Job can read that archive.
     /// </summary>
-    private static EarlierArchive? ChooseEarlier(ClusterView cluster, ArchiveMoment moment, JobError failure)
+    private static EarlierArchive? ChooseEarlier(ClusterView cluster, JobError failure)
     {
         string missing = $"nothing was written, because the archive lacks the moment: {failure.Text.TrimEnd('.')}.";
         if (EarlierArchive.AdviceIfUnnamed(cluster) is { } advice)
             throw new PluginException($"{missing} {advice}");
-        var earlier = EarlierArchive.Of(cluster);
-
-        // The image of an earlier release reads another cluster's archive only if the timeline is named.
-        if (earlier is null || failure.IsNotInArchive || moment.Timeline is not null)
-            return earlier;
-        throw new PluginException(
-            $"{missing} The moments before the promotion are in {earlier.Title}. Find yours with kubectl kv history " +
-            $"{cluster.Arguments}, and run the undo again with the flags --timeline and --to that it prints");
+        return EarlierArchive.Of(cluster);
     }
 
     private static async Task<(UndoOutput Output, JobError? Failure)> RunJobAsync(ArchiveJob job, string[] flags)

@@ -3,17 +3,11 @@ using System.Text.RegularExpressions;
 namespace Kv.Plugin.Screens;
 
 /// <summary>Prints a plan as a short list. Each line of a plan begins with one of the labels "Result", "Lost", "Kept",
-/// "Compared", "Next" and "Warning", followed by a colon. An operator of an earlier release writes one paragraph
-/// without labels, which becomes a list of its sentences.</summary>
+/// "Compared", "Next" and "Warning", followed by a colon.</summary>
 internal static partial class PlanList
 {
-    public static string[] ItemsOf(string plan)
-    {
-        string[] lines = plan.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
-        return lines is [var paragraph] && !Label().IsMatch(paragraph)
-            ? [.. SentenceBreak().Split(paragraph).Select(sentence => $"- {sentence}")]
-            : lines;
-    }
+    public static string[] ItemsOf(string plan) =>
+        plan.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 
     public static void Write(Screen screen, string plan)
     {
@@ -32,7 +26,4 @@ internal static partial class PlanList
 
     [GeneratedRegex("^(Result|Lost|Kept|Compared|Next|Warning): ")]
     private static partial Regex Label();
-
-    [GeneratedRegex(@"(?<=\.) (?=[A-Z])")]
-    private static partial Regex SentenceBreak();
 }

@@ -13,7 +13,7 @@ internal sealed class StandbyRedirector(ClusterChange source, ClusterChange stan
     private static readonly TimeSpan NewTimelineMax = TimeSpan.FromSeconds(90);
 
     /// <summary>How long to wait for the operator to set the standby's volume aside. The wait needs a limit because an
-    /// operator of an earlier release never does that.</summary>
+    /// operator that is down never does that.</summary>
     private static readonly TimeSpan SetAsideMax = TimeSpan.FromMinutes(5);
 
     private long? HeldTimeline => plan.Target.Status.Number(StatusField.StandbyTimeline);
@@ -65,8 +65,8 @@ internal sealed class StandbyRedirector(ClusterChange source, ClusterChange stan
         if (!isSetAside)
         {
             throw new PluginException(
-                $"{standby.Title} has not set its volume aside yet. That needs an operator of release 10.6.0 or " +
-                $"later at its site. Run kubectl kv status {plan.Target.Arguments}, and then this command again");
+                $"{standby.Title} has not set its volume aside yet. " +
+                $"Run kubectl kv status {plan.Target.Arguments}, and then this command again");
         }
 
         JsonNode? unmet = await ConditionWait.ForTimelineAsync(standby, sourceId, timeline, endsOnRefusal: false);

@@ -10,10 +10,6 @@ namespace Kv.Plugin.Sites;
 /// manifests.</summary>
 internal static class Switchovers
 {
-    /// <summary>The first release in which a replaced source stops by itself, and in which a promoted cluster extends
-    /// its leases so that their clients have time to move.</summary>
-    private static readonly Version SelfStopping = new(10, 5);
-
     public static JsonObject Origin(string mode = nameof(PromotionMode.Switchover)) =>
         JsonPaths.Nest(OriginField.StandbyMode, mode);
 
@@ -27,9 +23,6 @@ internal static class Switchovers
 
     public static bool IsConfirmed(JsonNode restore) =>
         restore.Text(RestoreField.Confirm) == restore.Text(RestoreField.PlanId);
-
-    public static bool IsEarlierRelease(ClusterView cluster) =>
-        Version.TryParse(cluster.Status.Text(StatusField.Release), out Version? release) && release < SelfStopping;
 
     public static bool IsStopping(ClusterView source) =>
         source.Status.At(StatusField.ArchiveReplacedBy) is not null || source.IsAsleep ||
@@ -128,7 +121,7 @@ internal static class Switchovers
     public static string MoveNotice(ClusterView promoted)
     {
         long seconds = promoted.Spec.Number(SpecField.StandbyLeaseWaitSeconds) ?? StandbySpec.DefaultLeaseWaitSeconds;
-        return "The standby serves now. Move the clients to it. " + (seconds > 0 && !IsEarlierRelease(promoted)
+        return "The standby serves now. Move the clients to it. " + (seconds > 0
             ? $"Each lease waits at least {seconds} seconds for its first renewal there."
             : "A lease expires unless its client renews it there within its TTL.");
     }

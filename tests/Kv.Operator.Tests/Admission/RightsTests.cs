@@ -23,21 +23,13 @@ public sealed class RightsTests : IAsyncLifetime
 
     /// <summary>Permissions that this test cannot exercise. The finalizers and delete rules are for an admission plugin
     /// that the sandbox lacks. Nodes are listed if a member is stranded or must move. Storage classes
-    /// are listed if an unbound claim names none. A KvRestore is patched if an annotation confirms it. The sandbox
-    /// has no quotas.</summary>
+    /// are listed if an unbound claim names none. The sandbox has no quotas.</summary>
     private static readonly (string Verb, string Group, string Resource)[] OfOtherPlaces =
     [
         ("update", "kvoperator.io", "kvclusters/finalizers"), ("update", "kvoperator.io", "kvsnapshots/finalizers"),
         ("update", "kvoperator.io", "kvusers/finalizers"), ("delete", "", "services"),
-        ("update", "kvoperator.io", "kvrestores/finalizers"), ("patch", "kvoperator.io", "kvrestores"),
+        ("update", "kvoperator.io", "kvrestores/finalizers"),
         ("list", "", "nodes"), ("list", "storage.k8s.io", "storageclasses"), ("list", "", "resourcequotas"),
-    ];
-
-    /// <summary>Earlier operators update these instead of patching them, and still run during an upgrade.</summary>
-    private static readonly string[] OfEarlierVersions =
-    [
-        "kvclusters", "kvclusters/status", "kvsnapshots", "kvsnapshots/status", "pods", "persistentvolumeclaims",
-        "secrets", "leases",
     ];
 
     /// <summary>A dry run by an operator that uses finalizers.</summary>
@@ -70,8 +62,7 @@ public sealed class RightsTests : IAsyncLifetime
         Assert.Empty(_heard.Keys.Except(Granted(role)));
         Assert.Equal(
             OfFinalizers.Concat(OfOtherPlaces).Order(),
-            Granted(role).Except(_heard.Keys).Where(each => !OfCertManager.Contains(each.Resource))
-                .Where(each => each.Verb != "update" || !OfEarlierVersions.Contains(each.Resource)).Order());
+            Granted(role).Except(_heard.Keys).Where(each => !OfCertManager.Contains(each.Resource)).Order());
         Assert.DoesNotContain(_heard.Keys, each => each.Verb == "update");
     }
 
@@ -89,26 +80,6 @@ public sealed class RightsTests : IAsyncLifetime
         Assert.Empty(_heard.Where(each => !each.Value).Select(each => each.Key.Resource).Distinct()
             .Except(OfTheWholeCluster));
         Assert.Contains(OfFinalizers[0], _heard.Keys);
-    }
-
-    [Fact]
-    public async Task A_role_that_allows_update_but_not_patch_still_works()
-    {
-        JsonObject role = Manifests().Single(each => each.Text("kind") == "ClusterRole");
-        foreach (JsonArray verbs in role["rules"]!.AsArray().Select(rule => rule!["verbs"]!.AsArray()))
-        {
-            if (verbs.GetValues<string>().Contains("update"))
-                verbs.Remove(verbs.FirstOrDefault(verb => (string?)verb == "patch"));
-        }
-
-        await ApplyAsync(Manifests().Where(each => each.Text("kind") is not ("Pod" or "ClusterRole")).Append(role));
-        using OperatorRun run = await StartAsync(
-            "--namespaces", "", "--leader-elect", "true", "--lease-namespace", Account);
-
-        await LiveAsync(run);
-
-        Assert.False(_heard[("patch", "", "pods")]);
-        Assert.True(_heard[("update", "", "pods")]);
     }
 
     public async ValueTask InitializeAsync()
@@ -182,7 +153,7 @@ public sealed class RightsTests : IAsyncLifetime
 
         await LiveWithSnapshotsAsync(path, run);
         await LiveWithUserAsync(run);
-        await LiveWithDryRunAsync(path, run);
+        await LiveWithRestoreAsync(run);
 
         // Repeating an action patches the existing event's count instead of creating an event.
         await ChangeAsync(path, """{ "spec": { "options": { "logLevel": "Error" } } }""");
@@ -194,12 +165,14 @@ public sealed class RightsTests : IAsyncLifetime
         await UntilHeardAsync(run, ("delete", "", "persistentvolumeclaims"));
     }
 
-    private async Task LiveWithDryRunAsync(string path, OperatorRun run)
+    private async Task LiveWithRestoreAsync(OperatorRun run)
     {
-        await ChangeAsync(path, """{ "metadata": { "annotations": { "kvoperator.io/recover": "archive=7" } } }""");
+        string path = ObjectPath.Of("kvoperator.io/v1", "kvrestores", Space);
+        JsonObject restore = Object("kvoperator.io/v1", "KvRestore", "unconfirmed");
+        restore["spec"] = JsonFields.ParseObject("""{ "cluster": "full", "from": { "archive": { "revision": 7 } } }""");
+        await _sandbox.Client.CreateAsync(path, restore);
         await UntilHeardAsync(run, ("patch", "kvoperator.io", "kvrestores/status"));
-        await ChangeAsync(path, """{ "metadata": { "annotations": { "kvoperator.io/recover": null } } }""");
-        await UntilHeardAsync(run, ("delete", "kvoperator.io", "kvrestores"));
+        await _sandbox.Client.DeleteAsync(path + "/unconfirmed");
     }
 
     private async Task LiveWithUserAsync(OperatorRun run)

@@ -194,10 +194,8 @@ public sealed class BackupEvidenceTests : IAsyncLifetime
         Assert.Equal(2, site.Written.Count);
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task Neither_an_earlier_operators_status_nor_other_words_repeat_any_work(bool isEarlier)
+    [Fact]
+    public async Task Other_words_in_the_conditions_repeat_no_work()
     {
         using var site = new SnapshotHarness();
         site.AddSecret();
@@ -208,17 +206,11 @@ public sealed class BackupEvidenceTests : IAsyncLifetime
         site.Ran.Clear();
         site.Api.Change<V1KvSnapshot>(site.Only.Name(), snapshot => snapshot.Status.AccessHash = null);
         site.Api.Change<V1KvCluster>("demo", cluster =>
-        {
-            KvScheduleStatus now = cluster.Status.Snapshots!;
-            if (isEarlier)
-                cluster.Status.Snapshots = new() { Since = now.Since, LastRun = now.LastRun, AccessChecked = ["old"] };
-            else
-                cluster.Status.Conditions!.ToList().ForEach(each => each.Message = "Other words.");
-        });
+            cluster.Status.Conditions!.ToList().ForEach(each => each.Message = "Other words."));
 
         await site.StepAsync();
 
-        Assert.Equal(isEarlier ? ["check"] : [], site.Ran.Select(CommandOf));
+        Assert.Empty(site.Ran);
         Assert.Equal("Recent", site.ConditionOf("BackupReady")!.Reason);
     }
 

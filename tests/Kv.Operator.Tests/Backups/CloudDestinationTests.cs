@@ -38,16 +38,15 @@ public sealed class CloudDestinationTests : IDisposable
     }
 
     [Fact]
-    public async Task An_earlier_image_is_tried_once_and_stops_no_snapshot()
+    public async Task A_test_that_crashes_is_a_failure_with_any_image_and_stops_no_snapshot()
     {
-        _harness.HasEarlierImage = true;
+        _harness.DoFolderJobsCrash = true;
         _harness.Api.Change<V1KvCluster>("demo", cluster => cluster.Status.Image = "kv-node:3.7.1");
         _harness.Schedule(keepLast: 5);
 
         await _harness.HoursAsync(2);
 
-        Assert.Equal("ImageTooOld", _harness.ConditionOf("DestinationReady")!.Reason);
-        Assert.Single(ContainersOf("check"));
+        Assert.Equal("JobFailed", _harness.ConditionOf("DestinationReady")!.Reason);
         Assert.Equal(2, _harness.Kept.Count);
     }
 

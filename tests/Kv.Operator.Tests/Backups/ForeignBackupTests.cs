@@ -23,7 +23,7 @@ public sealed class ForeignBackupTests : IAsyncLifetime
     {
         Assert.Equal("NoneFound", Condition!.Reason);
         string[] earlier = [.. _harness.Kept.Keys.Order()];
-        _harness.HasEarlierImage = areObjectsLeft;
+        _harness.DoFolderJobsCrash = areObjectsLeft;
         StartEmpty(areObjectsLeft);
 
         await _harness.HoursAsync(4);
@@ -64,9 +64,9 @@ public sealed class ForeignBackupTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_image_that_cannot_list_the_files_still_takes_snapshots()
+    public async Task A_cluster_that_cannot_list_the_files_still_takes_snapshots()
     {
-        _harness.HasEarlierImage = true;
+        _harness.DoFolderJobsCrash = true;
         StartEmpty(areObjectsLeft: false);
 
         await _harness.StepAsync();
@@ -78,7 +78,7 @@ public sealed class ForeignBackupTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_search_that_was_killed_is_not_blamed_on_the_image()
+    public async Task A_search_that_was_killed_names_the_cause()
     {
         _harness.CannotStart = pod => pod.Containers[0].Args[1] == "latest";
         StartEmpty(areObjectsLeft: false);
@@ -119,7 +119,7 @@ public sealed class ForeignBackupTests : IAsyncLifetime
     [Fact]
     public async Task A_cluster_that_already_uses_the_usual_folder_stays_there_if_a_later_search_fails()
     {
-        _harness.HasEarlierImage = true;
+        _harness.DoFolderJobsCrash = true;
         _harness.Api.Change<V1KvCluster>("demo", cluster =>
         {
             V1Condition known = cluster.Status.Conditions!.Single(each => each.Type == "ForeignBackups");
@@ -163,10 +163,10 @@ public sealed class ForeignBackupTests : IAsyncLifetime
     [Fact]
     public async Task A_failed_check_is_repeated_before_the_next_run()
     {
-        _harness.HasEarlierImage = true;
+        _harness.DoFolderJobsCrash = true;
         StartEmpty(areObjectsLeft: false);
         await _harness.StepAsync();
-        _harness.HasEarlierImage = false;
+        _harness.DoFolderJobsCrash = false;
 
         await _harness.HoursAsync(1);
 

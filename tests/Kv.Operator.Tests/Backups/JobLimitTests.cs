@@ -21,8 +21,8 @@ public sealed class JobLimitTests : IDisposable
 
     [Theory]
     [InlineData(null, null, 3600 + (7 * 86_400))]
-    [InlineData("10.4.0", null, 3600 + 3600 + 8192)]
-    [InlineData("latest", null, 3600 + 3600 + 8192)]
+    [InlineData("3.7.1", null, 3600 + (7 * 86_400))]
+    [InlineData("latest", null, 3600 + (7 * 86_400))]
     [InlineData(null, "90m", 5400 + 5400)]
     public async Task The_deadline_allows_for_the_start_and_then_for_the_run(string? tag, string? given, long seconds)
     {
@@ -37,9 +37,9 @@ public sealed class JobLimitTests : IDisposable
     }
 
     [Theory]
-    [InlineData("10.2.0", "10Gi", "2Gi")]
-    [InlineData("10.2.0", "1Gi", "1Gi")]
-    [InlineData("10.1.0", "10Gi", "10Gi")]
+    [InlineData("10.6.0", "10Gi", "2Gi")]
+    [InlineData("10.6.0", "1Gi", "1Gi")]
+    [InlineData("3.7.1", "10Gi", "2Gi")]
     public async Task A_streamed_snapshot_gets_less_memory_than_a_large_member(string tag, string member, string job)
     {
         Dictionary<string, ResourceQuantity> limits = new() { ["memory"] = member };

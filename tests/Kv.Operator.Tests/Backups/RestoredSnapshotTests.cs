@@ -149,12 +149,11 @@ public sealed class RestoredSnapshotTests : IDisposable
     }
 
     [Theory]
-    [InlineData(true, "Verified", "10.5.0", "verify")]
-    [InlineData(false, "FileMissing", "10.5.0", "verify")]
-    [InlineData(true, "Verified", "10.4.0", "take")]
-    [InlineData(false, "FileMissing", "10.4.0", "take")]
+    [InlineData(true, "Verified", "10.6.0")]
+    [InlineData(false, "FileMissing", "10.6.0")]
+    [InlineData(true, "Verified", "3.7.1")]
     public async Task A_snapshot_that_was_running_is_done_only_if_its_file_was_written(
-        bool isWritten, string reason, string release, string command)
+        bool isWritten, string reason, string release)
     {
         _harness.Api.Change<V1KvCluster>("demo", cluster => cluster.Spec.Version = release);
         _harness.AreJobsStuck = !isWritten;
@@ -169,7 +168,7 @@ public sealed class RestoredSnapshotTests : IDisposable
 
         Assert.Equal(reason, SnapshotReport.ReasonOf(_harness.Only));
         Assert.Equal(isWritten ? 1 : 0, _harness.Written.Count);
-        Assert.Equal(command, _harness.Ran[^1].Spec.Template.Spec.Containers[0].Args[1]);
+        Assert.Equal("verify", _harness.Ran[^1].Spec.Template.Spec.Containers[0].Args[1]);
         Assert.Empty(_harness.Api.All<V1Job>());
     }
 

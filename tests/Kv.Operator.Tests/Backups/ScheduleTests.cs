@@ -139,7 +139,7 @@ public sealed class ScheduleTests
 
         harness.Api.Change<V1KvCluster>("heir", cluster =>
         {
-            cluster.Metadata.Annotations = null;
+            cluster.Status.Recovery = null;
             cluster.Status.ClusterId = "def";
         });
         await HoursAsync(harness, 1);
@@ -271,7 +271,7 @@ public sealed class ScheduleTests
             Status = new KvClusterStatus { ClusterId = how == "recovery" ? "def" : null },
         };
         if (how == "recovery")
-            cluster.SetAnnotation(Names.Recover, $"snapshot={snapshot.Name()},confirm=u-2");
+            cluster.Status.Recovery = new KvRecoveryStatus { Snapshot = snapshot.Name() };
         else
             cluster.Spec.Bootstrap = new BootstrapSpec { FromSnapshot = SourceOf(snapshot, how == "by name") };
         return cluster;

@@ -42,17 +42,15 @@ public sealed class SnapshotJobTests : IDisposable
 
     [Theory]
     [InlineData("{}", 100, false, "100m 128Mi")]
-    [InlineData("{}", 4096, false, "100m 128Mi 5376Mi")]
-    [InlineData("{}", 4096, true, "100m 128Mi")]
-    [InlineData("""{"snapshots":{"resources":{"requests":{"cpu":"1"}}}}""", 4096, false, "1 5376Mi")]
-    [InlineData("""{"snapshots":{"resources":{"requests":{"ephemeral-storage":"9Gi"}}}}""", 4096, false, "9Gi")]
-    [InlineData("{}", 4096, false, "100m 128Mi", "10.2.0")]
-    [InlineData("{}", 8192, false, "100m 128Mi 2Gi", "10.2.0")]
+    [InlineData("{}", 4096, false, "100m 128Mi")]
+    [InlineData("{}", 8192, false, "100m 128Mi 2Gi")]
+    [InlineData("{}", 8192, true, "100m 128Mi")]
+    [InlineData("""{"snapshots":{"resources":{"requests":{"cpu":"1"}}}}""", 8192, false, "1 2Gi")]
+    [InlineData("""{"snapshots":{"resources":{"requests":{"ephemeral-storage":"9Gi"}}}}""", 8192, false, "9Gi")]
     public async Task A_large_snapshot_requests_ephemeral_storage_if_the_namespace_admits_it(
-        string spec, long mebibytes, bool isRejected, string requests, string tag = "3.7.1")
+        string spec, long mebibytes, bool isRejected, string requests)
     {
         SetCluster(spec);
-        _harness.Api.Change<V1KvCluster>("demo", cluster => cluster.Status.Image = $"kv-node:{tag}");
         _harness.Api.Change<V1KvCluster>("demo", cluster => cluster.Status.Members![0].DbSize = mebibytes << 20);
         _harness.Api.Forbids = entity => isRejected &&
             entity is V1Pod { Spec.Containers: [{ Resources.Requests: { } asked }] } &&

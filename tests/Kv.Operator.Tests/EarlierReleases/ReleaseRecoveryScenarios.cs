@@ -9,8 +9,9 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.EarlierReleases;
 
-/// <summary>The previous release's operator begins a recovery, and this build takes over once the first member has
-/// its pod. The test has a Kubernetes of its own, because it replaces the CRDs.</summary>
+/// <summary>The previous release's operator begins a recovery for the annotation that is now retired, and this build
+/// takes over once the first member has its pod. The test has a Kubernetes of its own, because it replaces the CRDs.
+/// </summary>
 [Kubernetes(KubernetesAttribute.Own)]
 [OutsideGate("RestoreTests simulates the earlier operator's steps.")]
 public sealed class ReleaseRecoveryScenarios(ScenarioFixture site, ITestOutputHelper output)
@@ -52,7 +53,7 @@ public sealed class ReleaseRecoveryScenarios(ScenarioFixture site, ITestOutputHe
         V1KvCluster after = await cluster.UntilReadyAsync();
         Assert.Equal(first.Uid(), cluster.PodOf(first.Name()).Uid());
         Assert.All(cluster.Pods, pod => Assert.Equal(0, ScenarioCluster.NodeOf(pod)!.RestartCount));
-        Assert.Equal((1, null), (after.Status.LastRecovery!.Number, after.GetAnnotation(Names.Recover)));
+        Assert.Equal((1, true), (after.Status.LastRecovery!.Number, after.Status.LastRecovery.Restored));
         Assert.Single(
             (await cluster.AskAsync(member => new KV.KVClient(member).RangeAsync(new() { Key = Key }), Limit)).Kvs);
     }

@@ -248,24 +248,6 @@ public sealed class ClientTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Without_the_right_to_patch_an_update_keeps_unknown_fields_and_the_version_that_was_read()
-    {
-        const string Newer = """{"metadata":{"name":"a","resourceVersion":"5"},"future":1}""";
-        _server.On($"PATCH {Pods}/a", Answers.Status(403, "Forbidden", "User u cannot patch resource pods"));
-        _server.On($"GET {Pods}/a", Answers.Json(Newer));
-        _server.On($"PUT {Pods}/a", Answers.Json(Newer));
-        var metadata = new V1ObjectMeta { Name = "a", NamespaceProperty = "n", ResourceVersion = "4" };
-
-        await _client.PatchAsync(
-            new V1Pod { Metadata = metadata },
-            new V1Pod { Metadata = metadata, Spec = new V1PodSpec { Hostname = "h" } });
-
-        Assert.Equal(
-            """{"metadata":{"name":"a","resourceVersion":"4"},"future":1,"spec":{"hostname":"h"}}""",
-            (await _server.RequestAsync($"PUT {Pods}/a")).Body);
-    }
-
-    [Fact]
     public async Task An_empty_list_written_as_null_is_an_empty_list()
     {
         _server.On($"GET {Pods}", Answers.Json("""{"items":null}"""));

@@ -60,25 +60,6 @@ public sealed class InformerTests : IAsyncLifetime
         Assert.Single(_fixture.Server.Requests, each => each.Route == List);
     }
 
-    [Theory]
-    [InlineData(403, "Forbidden")]
-    [InlineData(404, "NotFound")]
-    public async Task An_optional_kind_counts_as_synced_until_it_can_be_listed(int code, string reason)
-    {
-        _fixture.Server.On(
-            List,
-            Answers.Status(code, reason, "no"),
-            Answers.Json(Answers.PodList("9", "", Answers.PodItem("a", "1"))));
-        _fixture.Server.On(Watch, new WatchFeed().Answer);
-        Start(new InformerOptions { Namespaces = ["n"], IsOptional = true });
-
-        await _informer.Synced.WaitAsync(Deadline);
-        Assert.Empty(_informer.List());
-        await RestAsync();
-
-        Assert.Equal(["Added a 1"], await ToldAsync(1));
-    }
-
     [Fact]
     public async Task A_cut_in_the_middle_of_an_event_loses_nothing()
     {

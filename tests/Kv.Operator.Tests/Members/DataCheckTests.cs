@@ -1,9 +1,8 @@
-using Grpc.Core;
+using Etcdserverpb;
 using k8s.Models;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Observing.Readers;
 using Kv.Operator.Members;
-using Kv.Operator.Members.EarlierReleases;
 using Kv.Operator.Resources.MemberPods;
 using Kv.Testing;
 
@@ -14,24 +13,34 @@ namespace Kv.Operator.Tests.Members;
 public sealed class DataCheckTests
 {
     [Theory]
-    [InlineData("1798761600", "at revision 9: a=1 (a copy), b=unknown", "2027-01-01")]
-    [InlineData("0", "none", null)]
-    [InlineData("99999999999999999", "none", null)]
-    public void A_member_without_a_complete_check_has_no_time(string time, string hashes, string? day)
+    [InlineData(1798761600, "2027-01-01")]
+    [InlineData(0, null)]
+    [InlineData(99999999999999999, null)]
+    public void A_member_without_a_complete_check_has_no_time(long time, string? day)
     {
-        Metadata headers = new() { { "kv-checked", time }, { "kv-repaired", time }, { "kv-hashes", hashes } };
-
         ObservedMemberStatus status =
-            MemberDescriptions.ToReport("demo-0", StatusHeaders.Translate(new(), headers), members: null).Answer;
+            MemberDescriptions.ToReport("demo-0", new() { CheckedAt = time, RepairedAt = time }, members: null).Answer;
 
         Assert.Equal(day, status.CheckedAt?.ToString("yyyy-MM-dd", null));
-        Assert.Equal(hashes, status.Hashes?.Describe(id => $"{id:x}") ?? "none");
         Assert.Equal(status.CheckedAt, status.RepairedAt);
     }
 
     [Theory]
-    [InlineData("db: the rows do not match the file's checksum", true)]
-    [InlineData("db: 5b found data inconsistency with peers; remove this member from the cluster", false)]
+    [InlineData("memberID:7 alarm:NOSPACE ", true)]
+    [InlineData("etcdserver: no leader", false)]
+    public void An_etcd_member_shows_its_alarms_and_cannot_be_sealed(string error, bool hasAlarms)
+    {
+        var status = new StatusResponse { Version = "3.5.30", RaftIndex = 9, Errors = { error } };
+
+        MemberReport report =
+            MemberDescriptions.ToReport("etcd-0", MemberDescriptions.OfEtcd(status, "3.5.0"), members: null);
+
+        Assert.Equal(hasAlarms, report.HasAlarms);
+        Assert.True(report.Answer is { Version: "3.5.30", ClusterVersion: "3.5.0", RaftIndex: 9, Seal: null });
+    }
+
+    [Theory]
+    [InlineData("db: the rows do not match the file's checksum", false)]
     [InlineData("""the end of a stack trace","exit-reason":"DatabaseDamaged"}""", true)]
     [InlineData("""{"level":"fatal","error":"damaged","exit-reason":"LogDamaged"}""", false)]
     [InlineData("""{"level":"fatal","error":"damaged","exit-reason":"NoRoomToRepair"}""", false)]
@@ -49,7 +58,7 @@ public sealed class DataCheckTests
     [InlineData("""{"error":"no space left","exit-reason":"NoRoomToRepair"}""", false)]
     [InlineData("""{"error":"permission denied","exit-reason":"Other"}""", true)]
     [InlineData("write db: no space left on device", true)]
-    [InlineData("write tmp: no space left on device; the repair needs room for a second database file", false)]
+    [InlineData("Error: invalid configuration", true)]
     public void A_full_volume_prevents_a_replacement_unless_only_the_repair_lacks_room(string error, bool isExternal) =>
         Assert.Equal(
             (isExternal, !isExternal), (ReadEnded(error).HasExternalProblem, ReadEnded(error).LacksRoomToRepair));

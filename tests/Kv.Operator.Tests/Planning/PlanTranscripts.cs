@@ -81,7 +81,6 @@ public sealed class PlanTranscripts
             WhenScaled = command.Has("keep-scaled") ? VolumeRetentionPolicy.Retain : VolumeRetentionPolicy.Delete,
             WhenDeleted = command.Has("drop-deleted") ? VolumeRetentionPolicy.Delete : VolumeRetentionPolicy.Retain,
             DefragmentFromBytes = (long)command.Number("defragment", 0),
-            Request = TranscriptRecoveries.RequestOf(command),
             Version = VersionSteps.Parse(command.Text("version", "")),
             VersionRefusal = command.Has("refused") ? command.Text("refused") : null,
             Upgrade = command.Has("upgrade")

@@ -23,38 +23,25 @@ public sealed class RecoveryProperties
         ulong clusterId = world.Record.ClusterId;
         MemberEntry[] left = LoseQuorum(world, random);
 
-        for (int step = 0; step < 60; step++)
-        {
-            operation.Step();
-            world.Tick();
-        }
+        Run(world, operation);
 
         Assert.Equal(before.Select(entry => entry.Id), world.Config.Select(entry => entry.Id));
         Assert.DoesNotContain(world.Volumes.Values, volume => volume.IsRetained);
 
-        bool fromSurvivor = left.Length > 0 && random.Next(3) != 0;
-        string survivor = fromSurvivor ? left[random.Next(left.Length)].Member : "";
-        if (fromSurvivor)
-        {
-            Confirm(world, survivor);
-        }
-        else
-        {
-            // As an earlier operator began it. StormTests has the restores that are prepared first.
-            var begun = new RecoveryRecord("snapshot=daily", 1) { Source = RecoverySource.Snapshot };
-            world.Record = world.Record with { Recovery = begun with { FirstSerial = world.Record.NextSerial } };
-            world.Desired = world.Desired with { Request = new AnnotatedRequest(begun.Request) };
-        }
-
-        Disturb(world, operation, random);
+        // StormTests has the restores from a backup, which need no survivor.
+        if (left.Length == 0)
+            return;
+        string survivor = left[random.Next(left.Length)].Member;
+        Confirm(world, survivor);
+        Run(world, operation);
         Settle(world, operation);
 
         PlanProperties.AssertIsAsWanted(world);
         Assert.Null(world.Record.Recovery);
         Assert.Equal(1, world.Record.LastRecovery!.Number);
-        Assert.Equal(fromSurvivor, world.Record.ClusterId == clusterId);
-        Assert.Equal(fromSurvivor, world.Config.Any(entry => before.Any(old => old.Id == entry.Id)));
-        Assert.True(!fromSurvivor || world.Config[0].Member == survivor);
+        Assert.Equal(clusterId, world.Record.ClusterId);
+        Assert.Contains(world.Config, entry => before.Any(old => old.Id == entry.Id));
+        Assert.Equal(survivor, world.Config[0].Member);
     }
 
     [Theory]
@@ -71,7 +58,7 @@ public sealed class RecoveryProperties
 
         // Pods that run but are unreachable for the operator may still form a quorum.
         Confirm(world, world.Config[0].Member);
-        Disturb(world, operation, random);
+        Run(world, operation);
         world.EndSilence();
         world.Restores = [];
         Settle(world, operation);
@@ -87,13 +74,10 @@ public sealed class RecoveryProperties
         world.Restores = [new ObservedRestore(recovery, world.Record.ClusterId) { NeedsQuorumLoss = true }];
     }
 
-    private static void Disturb(SimulatedCluster world, SimulatedOperator operation, Random random)
+    private static void Run(SimulatedCluster world, SimulatedOperator operation)
     {
         for (int step = 0; step < 60; step++)
         {
-            SimulatedPod[] pods = [.. world.Pods.Values.Where(pod => pod.UpSince is not null)];
-            if (pods.Length > 0 && world.Desired.Request is not null && random.Next(20) == 0)
-                world.Crash(pods[random.Next(pods.Length)], "killed");
             operation.Step();
             world.Tick();
         }

@@ -156,9 +156,6 @@ public sealed class SimulatedCluster(Random random)
                 Demand(Record.Recovery?.Number == fence.Recovery, "a volume put aside without a recovery");
                 Volume(fence.Member, fence.Uid).IsRetained = true;
                 break;
-            case ClusterAction.DropRequest:
-                Desired = Desired with { Request = null };
-                break;
             case ClusterAction.DeleteVolume delete:
                 DeleteVolume(delete);
                 break;

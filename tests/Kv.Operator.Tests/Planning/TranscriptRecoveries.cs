@@ -3,17 +3,12 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Planning;
 
-/// <summary>Reads a transcript's recovery. <c>restore=SOURCE:MEMBER</c> is a confirmed KvRestore, <c>recover</c> is
-/// the annotation, and <c>begun</c> is what <c>step</c> belongs to if that is neither. A recovery without a member was
-/// begun by an earlier operator.</summary>
+/// <summary>Reads a transcript's recovery. <c>restore=SOURCE:MEMBER</c> is a confirmed KvRestore, and <c>begun</c> is
+/// what <c>step</c> belongs to otherwise. A recovery without a member has no KvRestore.</summary>
 internal static class TranscriptRecoveries
 {
-    public static AnnotatedRequest? RequestOf(Command command) => command.Has("recover")
-        ? new AnnotatedRequest(command.Text("recover")) { Problem = command.Has("refusal") ? "(why)" : null }
-        : null;
-
     public static RecoveryRecord? RecordOf(Command command) => command.Has("step")
-        ? Parse(command.Text("begun", command.Text("restore", command.Text("recover", ""))), 2) with
+        ? Parse(command.Text("begun", command.Text("restore", "")), 2) with
         {
             Step = Enum.Parse<RecoveryStep>(command.Text("step"), ignoreCase: true),
             FirstSerial = (int)command.Number("next", 0),

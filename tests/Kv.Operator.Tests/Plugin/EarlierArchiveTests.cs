@@ -89,7 +89,6 @@ public sealed class EarlierArchiveTests : IDisposable
     [Theory]
     [InlineData("the bucket is down", "has written nothing: the bucket is down")]
     [InlineData("no timeline has the target, which is after the end of the archive", "has written nothing")]
-    [InlineData(NoDeletion, $"{OldUrl}.*kubectl kv history west.*--timeline")]
     public async Task No_second_job_runs_if_it_could_not_help(string cause, string expected)
     {
         Fail(1, cause, reason: null);
@@ -99,10 +98,10 @@ public sealed class EarlierArchiveTests : IDisposable
     }
 
     [Fact]
-    public async Task An_earlier_image_reads_the_old_archive_if_the_timeline_is_named()
+    public async Task The_old_archive_is_read_although_the_status_does_not_record_the_promotion()
     {
         Change(cluster => cluster.RemoveAt("status.archive.takenOverFrom"));
-        Fail(1, NoDeletion, reason: null);
+        Fail(1, NoDeletion, "NotInArchive");
         Finish(2, Listed);
         Finish(3, Listed);
 

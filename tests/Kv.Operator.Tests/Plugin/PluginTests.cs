@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.Json.Nodes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
@@ -9,7 +8,6 @@ using Kv.Plugin.Clusters;
 using Kv.Plugin.Commands;
 using Kv.Plugin.Reports;
 using Kv.Plugin.Screens;
-using Kv.Plugin.Store;
 using static System.StringComparison;
 
 namespace Kv.Operator.Tests.Plugin;
@@ -125,7 +123,7 @@ public sealed class PluginTests
     }
 
     [Theory]
-    [InlineData("True", "Replaying", "at most 12s behind\nIt reports this. The standby can be promoted.\n")]
+    [InlineData("True", "Replaying", "at most 12s behind\nIt reports this.\n")]
     [InlineData("False", "WrongKey", "not following\n\nFault: NotFollowing\n  It reports this.\n")]
     public void A_standby_names_its_source_and_its_lag_instead_of_members(string status, string reason, string top)
     {
@@ -137,7 +135,7 @@ public sealed class PluginTests
         cluster.Status = new()
         {
             Phase = "Standby",
-            Message = "It reports this. The standby can be promoted.",
+            Message = "It reports this.",
             Standby = new() { SourceId = "e1", Revision = 7, AsOf = now.AddSeconds(-12) },
             Conditions = [new() { Type = "Following", Status = status, Reason = reason, Message = "It reports this." }],
         };
@@ -282,28 +280,9 @@ public sealed class PluginTests
     public void All_after_the_clusters_name_reaches_etcdctl(string typed, string parsed) =>
         Assert.Equal(parsed.Split(' '), StoreCommands.MarkEtcdctlArguments(typed.Split(' ')));
 
-    [Theory]
-    [InlineData("/registry/pods/default/web", "/registry/pods/")]
-    [InlineData("app/x", "app/")]
-    [InlineData("/x", "/")]
-    [InlineData("x", "(no prefix)")]
-    public void A_key_is_counted_for_its_prefix(string key, string prefix)
-    {
-        var usage = new PrefixUsage(depth: 2, (byte)'/');
-        usage.Of(Encoding.UTF8.GetBytes(key));
-
-        Assert.Equal([prefix], usage.Prefixes.Keys);
-    }
-
     [Fact]
-    public void The_number_of_prefixes_has_a_limit()
-    {
-        var usage = new PrefixUsage(depth: 1, (byte)'/');
-        for (int number = 0; number < PrefixUsage.PrefixesMax + 7; number++)
-            usage.Of(Encoding.UTF8.GetBytes($"{number}/key")).AddKey(1);
-
-        Assert.Equal(7, usage.Prefixes[PrefixUsage.Others].Keys);
-    }
+    public void The_flag_history_of_top_is_still_accepted() =>
+        Assert.Empty(new CommandTree(default).Parse(["top", "demo", "--history", "1000"]).Errors);
 
     [Fact]
     public void A_report_keeps_the_facts_and_drops_what_users_wrote()

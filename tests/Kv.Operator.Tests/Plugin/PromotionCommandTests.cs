@@ -42,24 +42,14 @@ public sealed class PromotionCommandTests : IDisposable
         Assert.Contains("kubectl kv standby west", output, StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData(@"Result: It serves.\nLost: Writes. Leases.", "Result: It serves.\nLost: Writes. Leases.\n")]
-    [InlineData("It serves. Writes to spec.x are lost.", "- It serves.\n- Writes to spec.x are lost.\n")]
-    public async Task A_plan_is_a_list_also_if_an_earlier_operator_has_written_it(string summary, string expected)
+    [Fact]
+    public async Task A_plan_is_a_list()
     {
-        WritePlan(summary);
+        WritePlan(@"Result: It serves.\nLost: Writes. Leases.");
 
         (_, string output, _) = await _kubectl.RunPluginAsync("promote west --force");
 
-        Assert.StartsWith(expected, output, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task An_error_does_not_end_with_the_news_that_the_standby_can_be_promoted()
-    {
-        _kubectl.Write("planned", """{"status":{"endedAt":"now","message":"No key. The standby can be promoted."}}""");
-
-        Assert.Equal("Error: No key.\n", (await _kubectl.RunPluginAsync("switchover east --to-cluster=west")).Error);
+        Assert.StartsWith("Result: It serves.\nLost: Writes. Leases.\n", output, StringComparison.Ordinal);
     }
 
     public void Dispose() => _kubectl.Dispose();

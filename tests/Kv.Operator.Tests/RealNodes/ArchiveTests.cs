@@ -79,8 +79,7 @@ public sealed class ArchiveTests(ITestOutputHelper output) : RealNodeTest
         await cluster.ChangeAsync("""{"replicas":1}""");
         Site.Operator.Start();
 
-        string? id = (await cluster.GetAsync()).Status.ClusterId;
-        await cluster.AnnotateAsync(Names.Recover, $"archive=latest,confirm={id}");
+        await cluster.RestoreAsync(new RestoreOrigin { Archive = new() });
         await UntilRestoredAsync(cluster, recovery: 2);
 
         long end = acknowledged.Values.Max();

@@ -49,19 +49,14 @@ public sealed class CrashTests
             ((V1PersistentVolumeClaim)call.After!).GetAnnotation(Names.Fenced) is not null),
         ("forced pod", "recover from a survivor", call => call.What == "create V1Pod" &&
             ((V1Pod)call.After!).GetAnnotation(Names.Recovery) is not null),
-        ("request taken off", "recover from a survivor", call => call.What == "update V1KvCluster" &&
-            ((V1KvCluster)call.After!).GetAnnotation(Names.Recover) is null),
         ("new member started", "recover from a snapshot", call =>
             StatusOf(call)?.Recovery?.Step == nameof(RecoveryStep.Seeding)),
         ("PVC put aside", "recover from a snapshot", call => call.What == "update V1PersistentVolumeClaim" &&
             ((V1PersistentVolumeClaim)call.After!).GetAnnotation(Names.Fenced) is not null),
-        ("KvRestore created", "recover from a snapshot", call => call.What == "create V1KvRestore"),
-        ("request used up", "recover from a snapshot", call => StatusOf(call)?.RecoverRequest?.Handled is not null),
-        ("plan confirmed", "recover from a snapshot", call => call.What == "update V1KvRestore"),
+        ("plan offered", "recover from a snapshot", call => call.After is V1KvRestore { Status.Plan: not null }),
         ("new cluster serves", "recover from a snapshot", call => StatusOf(call)?.Recovery?.NewClusterId is not null),
         ("restore prepared", "restore from the archive", call => call is { What: "create V1Job", After: V1Job job } &&
             job.Spec.Template.Spec!.Containers![0].Args!.Contains("restore")),
-        ("dry run accepted", "restore from the archive", call => StatusOf(call)?.Archive?.DryRun?.Timeline is not null),
         ("healthy member stopped", "restore from the archive", call => call.What == "delete V1Pod"),
         ("record replaced", "restore from the archive", call =>
             StatusOf(call)?.Recovery?.Step == nameof(RecoveryStep.Ending)),

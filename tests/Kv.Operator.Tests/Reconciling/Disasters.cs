@@ -25,8 +25,22 @@ internal static class Disasters
             harness.Members.StoreBytes[SimulatedMembers.HostOf(line)] = bytes;
     }
 
-    public static void Ask(Harness harness, string what) => harness.Change(cluster =>
-        cluster.SetAnnotation(Names.Recover, $"{what},confirm={cluster.Uid()}"));
+    /// <summary>Asks for a restore, and confirms its plan as soon as that appears.</summary>
+    public static void Restore(Harness harness, RestoreOrigin from)
+    {
+        harness.Restores.Confirms = true;
+        harness.Restores.Ask("recovery", from);
+    }
+
+    public static void Recover(Harness harness, string survivor) =>
+        Restore(harness, new RestoreOrigin { Survivor = new() { Member = survivor } });
+
+    /// <summary>Asks for an image, and turns off the checks that would refuse its release.</summary>
+    public static void ForceImage(Harness harness, string image) => harness.Change(cluster =>
+    {
+        cluster.SetAnnotation(Names.AllowUnsupportedUpgrade, "true");
+        cluster.Spec.Image = image;
+    });
 
     public static BootstrapSpec Begin(string snapshot) =>
         new() { FromSnapshot = new SnapshotSource { Name = snapshot } };

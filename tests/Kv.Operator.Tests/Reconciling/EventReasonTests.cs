@@ -17,7 +17,7 @@ public sealed class EventReasonTests
         EtcdIsAnother EtcdMismatch EtcdUnreachable EtcdUnsupported EtcdUntrusted FenceVolume ForeignObject Forget
         ForgetCluster GrowVolume HibernationBlocked InspectVolume InvalidSpec Join LatchCluster LetGo LiftSeal
         MarkVolume MembersChanged MoveLeader NotAllowed Nothing OpenToClients Promote QuorumAtRisk QuorumLost Recall
-        RecoveryFailed RecoveryRefused Remove Replaced RestartPod RestoreFailed ResumeUncertain ResumeVolume
+        RecoveryFailed Remove Replaced RestartPod RestoreFailed ResumeUncertain ResumeVolume
         RetainVolume RolloutStalled Sealed SkipSnapshot StoreFull SwitchTls TakeCopy TakeInHand TakeLastSnapshot
         TakeSnapshot TlsChangeRefused UnexpectedMembers UnexpectedVersion UnsupportedVersion UpdatePeerUrl
         UpgradeSnapshotFailed UseVolume Wait

@@ -110,12 +110,12 @@ internal static class FailureScenarios
             await harness.StepAsync();
             return harness;
         }),
-        ("a recovery of what is well", () => AfterAsync(3, Awhile, harness =>
-            Disasters.Ask(harness, "survivor=demo-0"))),
+        ("the retired annotation", () => AfterAsync(1, 3, harness =>
+            harness.Change(cluster => cluster.SetAnnotation(Names.Recover, "archive=latest")))),
         ("a copy that has no room", () => AfterAsync(3, Awhile, harness =>
         {
             Disasters.LoseQuorum(harness);
-            Disasters.Ask(harness, "survivor=demo-0");
+            Disasters.Recover(harness, "demo-0");
             harness.Kubelet.Problems["demo-0"] = PodProblem.InitFailing;
         })),
         ("a recovery that is withdrawn", WithdrawnAsync),
@@ -259,10 +259,10 @@ internal static class FailureScenarios
         Harness harness = await AfterAsync(3, 0, harness =>
         {
             Disasters.LoseQuorum(harness);
-            Disasters.Ask(harness, "survivor=demo-0");
+            Disasters.Recover(harness, "demo-0");
         });
         await harness.StepUntilAsync(() => harness.Cluster!.Status.Recovery is not null);
-        harness.Change(cluster => cluster.SetAnnotation(Names.Recover, null));
+        harness.Api.Remove<V1KvRestore>("recovery");
         for (int step = 0; step < Awhile; step++)
             await harness.StepAsync();
         return harness;

@@ -296,7 +296,6 @@ public sealed class Harness : IDisposable
             claims.All(claim => claim.Status.Capacity!["storage"].ToInt64() == layout.VolumeBytes) &&
             cluster.Status.Members!.All(line => line.Phase == nameof(MemberPhase.Ready)) &&
             cluster.Status.Recovery is null && Api.All<V1KvRestore>().All(each => each.Status.EndedAt is not null) &&
-            (cluster.GetAnnotation(Names.Recover) is null || cluster.Status.RecoverRequest?.Ignored == true) &&
             (cluster.Spec.Bootstrap?.FromEtcd is null || cluster.Status.Adoption?.AdoptedAt is not null) &&
             Auth?.IsSettled != false && IsAuthoritySteady(cluster) && IsUpdated(layout, pods);
     }

@@ -43,7 +43,7 @@ public sealed class MinorityDownTests
         using SitePair pair = await SitePair.StartAsync(replicas: 3);
         await pair.AskAsync(PromotionMode.Switchover);
         pair.Source.Kubelet.LoseNodeOf("demo-2");
-        pair.Source.Change(cluster => cluster.Spec.Image = EarlierImage);
+        Disasters.ForceImage(pair.Source, EarlierImage);
         await pair.StepAsync(3);
 
         pair.Seal();
@@ -62,7 +62,7 @@ public sealed class MinorityDownTests
         pair.Seal();
         await pair.UntilAsync(() => pair.IsSealed);
 
-        pair.Source.Change(cluster => cluster.Spec.Image = EarlierImage);
+        Disasters.ForceImage(pair.Source, EarlierImage);
 
         for (int step = 0; step < 60; step++)
         {

@@ -12,9 +12,11 @@ namespace Kv.Operator.Tests.Reconciling;
 public sealed class ReleaseTests
 {
     [Theory]
-    [InlineData("3.7.1", "10.2.0", "10.2.0")]
-    [InlineData("10.2.0", "10.2.1", "10.2.1")]
-    [InlineData("10.2.0", "3.7.1", null)]
+    [InlineData("3.7.1", "10.6.0", "10.6.0")]
+    [InlineData("10.6.0", "10.6.1", "10.6.1")]
+    [InlineData("11.0.0", "10.6.0", "10.6.0")]
+    [InlineData("10.0.0", "11.0.0", "11.0.0")]
+    [InlineData("10.6.0", "3.7.1", null)]
     public async Task A_change_of_release_is_an_upgrade_with_a_snapshot(string from, string to, string? release)
     {
         using Harness harness = await SettledAsync(from);
@@ -31,12 +33,40 @@ public sealed class ReleaseTests
         Assert.Null(status.Upgrade);
     }
 
+    [Theory]
+    [InlineData("11.0.0", "10.5.0")]
+    [InlineData("3.7.1", "10.2.0")]
+    [InlineData("10.3.0", "10.5.9")]
+    public async Task No_cluster_moves_to_a_release_before_the_oldest_supported(string from, string to)
+    {
+        using Harness harness = await SettledAsync(from);
+
+        harness.Change(cluster => cluster.Spec.Version = to);
+        await harness.RunAsync(minutes: 2);
+
+        Assert.Equal([from], TagsOf(harness));
+        Assert.Contains(("Degraded", "True", "UnsupportedVersion"), harness.Reasons);
+        Assert.Contains("Choose 10.6.0 or later.", harness.Cluster!.Status.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_cluster_of_an_old_release_may_pull_that_release_from_another_registry()
+    {
+        using Harness harness = await SettledAsync("10.4.0");
+
+        harness.Change(cluster => (cluster.Spec.Version, cluster.Spec.Image) = (null, "mirror/kv-node:10.4.0"));
+        await harness.SettleAsync();
+
+        Assert.All(
+            harness.Api.All<V1Pod>(), pod => Assert.Equal("mirror/kv-node:10.4.0", pod.Spec.Containers[0].Image));
+    }
+
     [Fact]
     public async Task A_rollback_halfway_takes_no_second_snapshot()
     {
         using Harness harness = await SettledAsync("3.7.1");
-        harness.Change(cluster => cluster.Spec.Version = "10.2.0");
-        await harness.StepUntilAsync(() => TagsOf(harness).Contains("10.2.0"));
+        harness.Change(cluster => cluster.Spec.Version = "10.6.0");
+        await harness.StepUntilAsync(() => TagsOf(harness).Contains("10.6.0"));
 
         harness.Change(cluster => cluster.Spec.Version = "3.7.1");
         await harness.SettleAsync();

@@ -66,11 +66,9 @@ public sealed class RestoreStormTests
         private readonly Harness _world;
         private readonly Random _random;
 
-        /// <summary>When each request was last asked for or confirmed by a person who has seen no result since.
-        /// </summary>
+        /// <summary>When each request was confirmed by a person who has seen no result since.</summary>
         private readonly Dictionary<string, DateTimeOffset> _consents = [];
 
-        private readonly List<string> _annotations = [];
         private readonly List<V1KvRestore> _manifests = [];
         private readonly List<string> _history = [];
         private int _asked;
@@ -95,7 +93,7 @@ public sealed class RestoreStormTests
         {
             Action[] all =
             [
-                Annotate, Annotate, Ask, Ask, ApplyOldAnnotation, ApplyOldAnnotation, ApplyOldManifest, Withdraw,
+                Annotate, AskForSurvivor, Ask, Ask, Ask, ApplyOldManifest, ApplyOldManifest, Withdraw,
                 StopMembers, StopMembers, Mend, Mend, SetQuota, BreakBucket, Hibernate, EndAdoption, Sleep,
                 RestoreNamespace,
             ];
@@ -116,11 +114,10 @@ public sealed class RestoreStormTests
             _world.Clock.Advance(TimeSpan.FromSeconds(_random.Next(8)));
             foreach (V1KvRestore restore in _world.Api.All<V1KvRestore>())
             {
-                string? annotation = restore.GetAnnotation(Names.Recover);
                 if (restore.Status.Phase >= RestorePhase.Done)
-                    _consents.Remove(annotation ?? $"kvr/{restore.Name()}");
+                    _consents.Remove($"kvr/{restore.Name()}");
                 bool awaits = restore is { Spec.Confirm: null, Status.Phase: RestorePhase.AwaitingConfirmation };
-                if (annotation is null && awaits && _random.Next(3) == 0)
+                if (awaits && _random.Next(3) == 0)
                 {
                     _world.Restores.Confirm(restore.Name());
                     _consents[$"kvr/{restore.Name()}"] = _world.Clock.GetUtcNow();
@@ -134,7 +131,7 @@ public sealed class RestoreStormTests
             _world.CallFaultInjector.Strike = null;
 
             // What has failed could succeed now, and then a request that Git puts back meets an outage.
-            foreach (Action next in new Action[] { Mend, StopMembers, ApplyOldAnnotation })
+            foreach (Action next in new Action[] { Mend, StopMembers, ApplyOldManifest })
             {
                 next();
                 for (int step = 0; step < 12; step++)
@@ -186,18 +183,15 @@ public sealed class RestoreStormTests
                 $"{begun.Request} stops the members before its data is ready, after {tell}");
         }
 
-        private void Annotate()
+        /// <summary>The retired annotation is no consent, so nothing may begin for it.</summary>
+        private void Annotate() =>
+            _world.Change(cluster => cluster.SetAnnotation(Names.Recover, $"snapshot=daily,confirm={cluster.Uid()}"));
+
+        private void AskForSurvivor()
         {
             string[] members = [.. (Cluster.Status.Members ?? []).Select(line => line.Name).Append("demo-0")];
-            string request = _random.Next(3) switch
-            {
-                0 => $"survivor={members[_random.Next(members.Length)]},confirm={Cluster.Uid()}",
-                1 => $"snapshot=daily,confirm={Cluster.Uid()}",
-                _ => $"archive=41,confirm={Cluster.Status.ClusterId}",
-            } + $",attempt={++_asked}";
-            _consents[request] = _world.Clock.GetUtcNow();
-            _annotations.Add(request);
-            _world.Change(cluster => cluster.SetAnnotation(Names.Recover, request));
+            var survivor = new SurvivorOrigin { Member = members[_random.Next(members.Length)] };
+            _world.Restores.Ask($"r{++_asked}", new RestoreOrigin { Survivor = survivor });
         }
 
         private void Ask() => _world.Restores.Ask($"r{++_asked}", _random.Next(6) switch
@@ -208,17 +202,6 @@ public sealed class RestoreStormTests
             3 => new RestoreOrigin { Snapshot = new() { Name = "rogue" } },
             _ => SimulatedRestores.Daily,
         });
-
-        // An annotation that the operator has never seen is as good as a new one.
-        private void ApplyOldAnnotation()
-        {
-            if (_annotations.Count == 0)
-                return;
-            string old = _annotations[_random.Next(_annotations.Count)];
-            if (_consents.ContainsKey(old))
-                _consents[old] = _world.Clock.GetUtcNow();
-            _world.Change(cluster => cluster.SetAnnotation(Names.Recover, old));
-        }
 
         /// <summary>From Git without a status, or from a backup with the status that it had when it was confirmed.
         /// </summary>
@@ -279,11 +262,6 @@ public sealed class RestoreStormTests
         {
             _world.Clock.Advance(TimeSpan.FromMinutes(_random.Next(120)));
             _world.RestartOperator();
-
-            // It cannot know how long an annotation has waited for it.
-            string? unseen = Cluster.GetAnnotation(Names.Recover);
-            if (unseen is not null && _consents.ContainsKey(unseen))
-                _consents[unseen] = _world.Clock.GetUtcNow();
         }
     }
 }

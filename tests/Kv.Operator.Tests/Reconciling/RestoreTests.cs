@@ -1,5 +1,7 @@
+using System.Text.Json;
 using k8s.Models;
 using Kv.Kubernetes.Entities;
+using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Clusters.Model;
@@ -250,62 +252,67 @@ public sealed class RestoreTests
         Assert.Equal((Expired, 0), (world.Restores["one"].Status.Phase, world.Members.Discards));
     }
 
+    [Theory]
+    [InlineData("survivor=demo-0")]
+    [InlineData("snapshot=daily")]
+    [InlineData("archive=latest")]
+    public async Task The_retired_annotation_only_names_the_commands_to_use(string what)
+    {
+        using Harness world = await StartAsync(hasArchive: true);
+        await StopAsync(world, "demo-1", "demo-2");
+        string confirmation = what == "archive=latest" ? world.Cluster!.Status.ClusterId! : world.Cluster!.Uid();
+
+        await AnnotateAsync(world, $"{what},confirm={confirmation}");
+
+        Assert.Contains("kubectl kv recover demo -n default.", RefusalsOf(world).Single(), Ordinal);
+        Assert.Empty(world.Api.All<V1KvRestore>());
+        world.Kubelet.Problems.Clear();
+        await world.SettleAsync();
+        Assert.Equal(("Running", null), (world.Cluster!.Status.Phase, world.Cluster.Status.LastRecovery));
+        Assert.Single(RefusalsOf(world));
+
+        await AnnotateAsync(world, null);
+        Assert.Empty(RefusalsOf(world));
+    }
+
     [Fact]
-    public async Task An_annotation_that_stays_in_Git_runs_once_even_if_its_KvRestore_is_deleted()
+    public async Task A_KvRestore_that_the_annotation_has_confirmed_does_not_begin()
     {
         using Harness world = await StartAsync();
         await StopAsync(world, "demo-1", "demo-2");
-        Disasters.Ask(world, "snapshot=daily");
-        await world.SettleAsync();
-        world.Api.Remove<V1KvRestore>(world.Api.All<V1KvRestore>().Single().Name());
-        world.Change(cluster => cluster.Status.LastRecovery = null);
+        await PlanAsync(world);
+        world.Restores.Confirm("one");
+        world.Api.Change<V1KvRestore>("one", restore => restore.Status.ObservedGeneration = restore.Generation());
+        MarkAsOfAnnotation(world);
 
-        Disasters.Ask(world, "snapshot=daily");
-        await world.SettleAsync();
-        await StopAsync(world, "demo-4", "demo-5");
+        await world.RunAsync(minutes: 3);
 
-        Assert.Contains("handled before", world.Cluster!.Status.Message, Ordinal);
-        Assert.Equal(1, world.Members.Discards);
-        Disasters.Ask(world, "snapshot=daily,attempt=2");
-        await world.SettleAsync();
-        Assert.Equal(2, world.Members.Discards);
+        Assert.Equal((Refused, null), (world.Restores["one"].Status.Phase, world.Cluster!.Status.LastRecovery));
+        Assert.Contains("kubectl kv restore demo -n default", world.Restores["one"].Status.Message, Ordinal);
+        Assert.Null(world.ClaimOf("demo-3"));
     }
 
-    [Fact]
-    public async Task A_refused_annotation_does_not_run_later_and_a_failed_dry_run_can_be_repeated()
+    [Theory]
+    [InlineData(RecoveryStep.Fencing)]
+    [InlineData(RecoveryStep.Seeding)]
+    [InlineData(RecoveryStep.Clearing)]
+    public async Task A_restore_that_the_annotation_has_begun_is_finished_and_not_repeated(RecoveryStep step)
     {
-        using Harness world = await StartAsync(hasArchive: true);
-        string request = $"archive=7,confirm={world.Cluster!.Status.ClusterId}";
-        world.Restores.Failure = "no timeline has the target";
-        await AnnotateAsync(world, request);
-        Assert.Contains(("Degraded", "True", "RecoveryRefused"), world.Reasons);
-        await AnnotateAsync(world, "archive=7");
-        Assert.True(world.Cluster.Status.Archive!.DryRun!.Failed);
+        using Harness world = await StartAsync();
+        await StopAsync(world, "demo-1", "demo-2");
+        await PlanAsync(world);
+        world.Restores.Confirm("one");
+        await world.StepUntilAsync(() => world.Cluster!.Status.Recovery?.Step == step.ToString());
+        MarkAsOfAnnotation(world);
 
-        world.Restores.Failure = null;
-        await AnnotateAsync(world, request);
-        Assert.Contains("no timeline has the target", world.Cluster.Status.Message, Ordinal);
-        await AnnotateAsync(world, "archive=7");
-
-        Assert.Contains("revision 41 of timeline 1", world.Cluster.Status.Archive.DryRun.Message, Ordinal);
-        Assert.Equal((0, "Running"), (world.Members.Discards, world.Cluster.Status.Phase));
-    }
-
-    [Fact]
-    public async Task A_stale_annotation_neither_replaces_nor_withdraws_the_running_restore()
-    {
-        using Harness world = await StartAsync(hasArchive: true);
-        string old = $"archive=2,confirm={world.Cluster!.Status.ClusterId}";
-        await AnnotateAsync(world, old);
         await world.SettleAsync();
-        string request = $"archive=latest,confirm={world.Cluster.Status.ClusterId}";
-        world.Change(cluster => cluster.SetAnnotation(Names.Recover, request));
-        await world.StepUntilAsync(() => world.Cluster.Status.Recovery?.Step == nameof(RecoveryStep.Seeding));
+        await world.RunAsync(minutes: 3);
 
-        world.Change(cluster => cluster.SetAnnotation(Names.Recover, old));
-        await world.SettleAsync();
+        Assert.Equal((Done, 1), (world.Restores["one"].Status.Phase, world.Members.Discards));
+        Assert.Equal(1, world.Cluster!.Status.LastRecovery!.Number);
 
-        Assert.Equal((request, 2), (world.Cluster.Status.LastRecovery!.Request, world.Members.Discards));
+        // After a rollback, the earlier operator must still know that it has handled this value.
+        Assert.Contains("0123456789ab", KubernetesJson.Serialize(world.Cluster.Status.RecoverRequest), Ordinal);
     }
 
     [Fact]
@@ -314,7 +321,7 @@ public sealed class RestoreTests
         using Harness world = await StartAsync(hasArchive: true);
         world.Change(cluster => cluster.Spec.Archive!.ServiceAccountName = "archive");
 
-        await AnnotateAsync(world, $"before-deletion-of=$(AGE_IDENTITY)%2C,confirm={world.Cluster!.Status.ClusterId}");
+        Disasters.Restore(world, new RestoreOrigin { Archive = new() { BeforeDeletionOf = "$(AGE_IDENTITY)," } });
         await world.SettleAsync();
 
         V1PodSpec job = Assert.Single(world.Restores.Ran).Spec.Template.Spec!;
@@ -325,31 +332,32 @@ public sealed class RestoreTests
     }
 
     [Theory]
-    [InlineData("Fencing", "snapshot=daily")]
-    [InlineData("Fencing", "survivor=demo-0")]
-    [InlineData("Clearing", "snapshot=daily")]
-    public async Task A_recovery_that_an_earlier_operator_began_is_finished_and_not_repeated(string step, string what)
+    [InlineData("Fencing", "daily", null)]
+    [InlineData("Forcing", null, "demo-0")]
+    [InlineData("Clearing", null, null)]
+    public async Task A_recovery_without_a_KvRestore_blocks_and_keeps_its_record(
+        string step, string? snapshot, string? survivor)
     {
         using Harness world = await StartAsync();
         await StopAsync(world, "demo-1", "demo-2");
-        Disasters.Ask(world, what);
+        string[] pods = [.. world.Api.All<V1Pod>().Select(pod => pod.Uid())];
         world.Change(cluster => cluster.Status.Recovery = new KvRecoveryStatus
         {
-            Request = cluster.GetAnnotation(Names.Recover),
+            Request = "of an annotation",
             Number = 1,
             Step = step,
-            Snapshot = what == "snapshot=daily" ? "daily" : null,
-            Survivor = what == "snapshot=daily" ? null : "demo-0",
+            Snapshot = snapshot,
+            Survivor = survivor,
             FirstMember = 3,
         });
 
-        await world.SettleAsync();
-        Disasters.Ask(world, what);
-        await world.SettleAsync();
+        await world.RunAsync(minutes: 5);
 
-        Assert.Equal(
-            (1, true), (world.Cluster!.Status.LastRecovery!.Number, world.Cluster.Status.LastRecovery.Restored));
-        Assert.Empty(world.Api.All<V1KvRestore>());
+        KvRecoveryStatus kept = world.Cluster!.Status.Recovery!;
+        Assert.Equal((step, snapshot, survivor, 3), (kept.Step, kept.Snapshot, kept.Survivor, kept.FirstMember));
+        Assert.Contains("operator of release 10.6.0", world.Cluster.Status.Message, Ordinal);
+        Assert.Equal(pods, world.Api.All<V1Pod>().Select(pod => pod.Uid()));
+        Assert.DoesNotContain(world.Api.All<V1PersistentVolumeClaim>(), each => each.GetLabel(Names.Retained) != null);
     }
 
     [Fact]
@@ -385,7 +393,30 @@ public sealed class RestoreTests
         return world.Restores.UntilAsync("one", AwaitingConfirmation);
     }
 
-    private static Task AnnotateAsync(Harness world, string request)
+    /// <summary>Gives the KvRestore and its cluster what the operator of 10.6.0 has written for the annotation.
+    /// </summary>
+    private static void MarkAsOfAnnotation(Harness world)
+    {
+        string request = $"snapshot=daily,confirm={world.Cluster!.Uid()}";
+        world.Api.Change<V1KvRestore>("one", restore => restore.SetAnnotation(Names.Recover, request));
+        world.Change(cluster =>
+        {
+            cluster.SetAnnotation(Names.Recover, request);
+            cluster.Status.Recovery?.Request = request;
+            cluster.Status.RecoverRequest = new KvRetiredStatus
+            {
+                UnknownFields = new Dictionary<string, JsonElement>
+                {
+                    ["handled"] = JsonElement.Parse("""["0123456789ab"]"""),
+                },
+            };
+        });
+    }
+
+    private static IEnumerable<string?> RefusalsOf(Harness world) => (world.Cluster!.Status.Problems ?? [])
+        .Where(each => each.Reason == "RecoveryRefused").Select(each => each.Message);
+
+    private static Task AnnotateAsync(Harness world, string? request)
     {
         world.Change(cluster => cluster.SetAnnotation(Names.Recover, request));
         return world.RunAsync(minutes: 3);

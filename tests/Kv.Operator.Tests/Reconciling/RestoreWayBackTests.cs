@@ -154,7 +154,7 @@ public sealed class RestoreWayBackTests
     public async Task Members_that_a_failed_switch_has_stopped_get_time_to_start()
     {
         using Harness world = await FailingSwitchAsync();
-        Disasters.Ask(world, "survivor=demo-0");
+        Disasters.Recover(world, "demo-0");
         await world.StepUntilAsync(() => world.Cluster!.Status.LastRecovery is not null);
 
         Array.ForEach(Old, member => world.Kubelet.Problems[member] = PodProblem.NotStarting);

@@ -88,7 +88,7 @@ public sealed class ResumeTests
         // The real readiness probe fails without a quorum; the simulated one does not.
         harness.Api.Change<V1Pod>("demo-1", pod => pod.Status.Conditions = []);
         harness.Kubelet.Frozen.Add("demo-1");
-        Disasters.Ask(harness, "survivor=demo-1");
+        Disasters.Recover(harness, "demo-1");
         await harness.StepUntilAsync(() => harness.Cluster!.Status.Recovery is not null);
         harness.Kubelet.Frozen.Clear();
         await harness.SettleAsync();
@@ -114,7 +114,7 @@ public sealed class ResumeTests
         using var harness = new Harness();
         await harness.SettleAsync();
         Disasters.LoseQuorum(harness);
-        Disasters.Ask(harness, "survivor=demo-0");
+        Disasters.Recover(harness, "demo-0");
         await harness.SettleAsync();
         await harness.DeleteAsync();
 

@@ -95,7 +95,7 @@ public sealed record Scenario(string Name, int From, Action<Harness> Change)
         new("recover from a survivor", 3, harness =>
         {
             Disasters.LoseQuorum(harness);
-            Disasters.Ask(harness, "survivor=demo-0");
+            Disasters.Recover(harness, "demo-0");
         })
         {
             Adds = 2,
@@ -105,7 +105,7 @@ public sealed record Scenario(string Name, int From, Action<Harness> Change)
         {
             Disasters.LoseQuorum(harness);
             Disasters.AddSnapshot(harness);
-            Disasters.Ask(harness, "snapshot=daily");
+            Disasters.Restore(harness, SimulatedRestores.Daily);
         })
         {
             Adds = 2,
@@ -114,8 +114,7 @@ public sealed record Scenario(string Name, int From, Action<Harness> Change)
         new("restore from the archive", 3, harness =>
         {
             harness.Archive = new SimulatedArchive(harness);
-            harness.Change(cluster =>
-                cluster.SetAnnotation(Names.Recover, $"archive=41,confirm={cluster.Status.ClusterId}"));
+            Disasters.Restore(harness, new RestoreOrigin { Archive = new() { Revision = 41 } });
         })
         {
             Adds = 2,

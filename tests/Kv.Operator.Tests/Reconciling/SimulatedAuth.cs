@@ -123,7 +123,7 @@ internal sealed class SimulatedAuth : CallInvoker, IMemberCalls
     /// <summary>Returns the password with which the first member has created root; null if it has not.</summary>
     private string? FindInitialRootPassword()
     {
-        V1SecretKeySelector? source = _world.Api.All<V1Pod>().SelectMany(pod => pod.Spec?.Containers[0].Env ?? [])
+        V1SecretKeySelector? source = _world.Api.All<V1Pod>().SelectMany(pod => pod.Spec?.Containers?[0].Env ?? [])
             .FirstOrDefault(each => each.Name == "KV_INITIAL_ROOT_PASSWORD")?.ValueFrom.SecretKeyRef;
         return _world.Api.All<V1Secret>().FirstOrDefault(each => each.Name() == source?.Name)?.Text(source!.Key);
     }

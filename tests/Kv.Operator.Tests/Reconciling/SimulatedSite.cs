@@ -27,9 +27,9 @@ internal sealed class SimulatedSite(Harness world, Harness other) : IStandbyClie
     /// <summary>The revision with which the last promotion began.</summary>
     public long? PromotedAt { get; private set; }
 
-    /// <summary>Whether the site's image is that of 10.4.0. It promotes without a seal, writes a mark that only warns,
-    /// and takes every mark for such a one.</summary>
-    public bool HasEarlierImage { get; set; }
+    /// <summary>Whether the marks that the site writes and reads stop no source, like the stored marks of 10.4.0.
+    /// </summary>
+    public bool DoMarksOnlyWarn { get; set; }
 
     /// <summary>Whether the scheduler finds a place for the trial pods.</summary>
     public bool HasPlaces { get; set; } = true;
@@ -101,7 +101,7 @@ internal sealed class SimulatedSite(Harness world, Harness other) : IStandbyClie
         V1Container? mark = other.Archive!.Ran.Select(job => job.Spec.Template.Spec.Containers[0]).FirstOrDefault(job =>
             job.Args[1] == "mark-replaced" && !job.Args.Contains("--dry-run") &&
             job.Args.Contains($"--cluster-id={world.Members.ClusterId:x}") && !other.Archive.Jobs.DoJobsFail);
-        bool stops = !HasEarlierImage && !other.Site!.HasEarlierImage;
+        bool stops = !DoMarksOnlyWarn && !other.Site!.DoMarksOnlyWarn;
         world.Archive!.IsReplaced = mark is not null;
         world.Archive.ReplacedBy = stops ? mark?.Env.Single(each => each.Name == "KV_REPLACED_BY").Value : null;
     }
@@ -123,8 +123,7 @@ internal sealed class SimulatedSite(Harness world, Harness other) : IStandbyClie
     {
         if (!_positions.TryGetValue(claim ?? "", out int position))
             return new StandbyStatus();
-        StandbyStatus state = other.Site!._archive[position];
-        return HasEarlierImage ? state with { Rights = null } : state;
+        return other.Site!._archive[position];
     }
 
     private void Promote(V1Pod pod, V1PersistentVolumeClaim claim)
@@ -138,7 +137,7 @@ internal sealed class SimulatedSite(Harness world, Harness other) : IStandbyClie
         PromotedAt = SimulatedRestores.RevisionAfter(step, data.Revision!.Value);
         world.Members.Revision = 0;
         world.Members.Starts.Fill(claim, PromotedAt.Value);
-        world.Members.Starts.SealsSuccessor = !HasEarlierImage && step.Env.Any(it => it.Name == "KV_PROMOTE_SEALED");
+        world.Members.Starts.SealsSuccessor = step.Env.Any(it => it.Name == "KV_PROMOTE_SEALED");
     }
 
     private void CollectGarbage()

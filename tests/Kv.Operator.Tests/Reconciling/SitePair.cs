@@ -53,7 +53,7 @@ internal sealed class SitePair : IDisposable
 
     public Task UntilReadyAsync() => UntilAsync(() => Source.IsInDesiredState() &&
         ReasonOf(Source, "ArchiveReady") == "Archiving" &&
-        ReasonOf(Standby, "Promotable") == (Standby.Site!.HasEarlierImage ? "WithWarnings" : "Prepared"));
+        ReasonOf(Standby, "Promotable") == "Prepared");
 
     public async Task StepAsync(int count = 1)
     {

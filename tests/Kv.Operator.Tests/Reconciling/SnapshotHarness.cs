@@ -92,8 +92,8 @@ internal sealed class SnapshotHarness : IDisposable
     /// <summary>Returns the error with which a Job's container fails, or null.</summary>
     public Func<V1Container, string?> ErrorOf { get; set; } = _ => null;
 
-    /// <summary>If set, Jobs run an image without the command <c>snapshot latest</c>.</summary>
-    public bool HasEarlierImage { get; set; }
+    /// <summary>If set, the Jobs that test, list or search a folder end without a result.</summary>
+    public bool DoFolderJobsCrash { get; set; }
 
     /// <summary>If set, Jobs get no pod.</summary>
     public bool AreJobsStuck { get; set; }
@@ -273,9 +273,9 @@ internal sealed class SnapshotHarness : IDisposable
         string? error = DoJobsFail ? "the disk is on fire" : ErrorOf(job.Spec.Template.Spec.Containers[0]);
         string message = error is not null ? Error(error) : args[1] switch
         {
-            "take" => Take(ValueOf(args, "--to"), ValueOf(args, "--owner"), ValueOf(args, "--endpoints") != ","),
+            "take" => Take(ValueOf(args, "--to"), ValueOf(args, "--owner"), hasEndpoints: true),
             "verify" when args[0] == "snapshot" => Verify(ValueOf(args, "--at"), ValueOf(args, "--owner")),
-            "latest" or "check" or "list" when HasEarlierImage => "Unrecognized command",
+            "latest" or "check" or "list" when DoFolderJobsCrash => "Segmentation fault",
             "copy" => Take(ValueOf(args, "--to"), ValueOf(args, "--owner"), Kept.ContainsKey(ValueOf(args, "--from"))),
             "verify" => ArchiveResult,
             "mark-replaced" => MarkResult,
@@ -300,18 +300,20 @@ internal sealed class SnapshotHarness : IDisposable
 
     private static string Error(string text) => $$"""{"error":"{{text}}"}""";
 
-    /// <summary>Its errors have none of the words by which those of earlier releases are recognized.</summary>
     private string Verify(string url, string owner) => Kept.GetValueOrDefault(url) switch
     {
         null => """{"error":"not there","reason":"FileMissing"}""",
-        { } other when other != owner => $$"""{"error":"not yours","reason":"OtherOwner","owner":"{{other}}"}""",
         _ => Take(url, owner, hasEndpoints: false),
     };
 
     private string Take(string url, string owner, bool hasEndpoints)
     {
         if (Kept.TryGetValue(url, out string? other) && other != owner)
-            return Error($"{url} already exists and belongs to {other}, so it was not overwritten or deleted.");
+        {
+            string error = $"{url} already exists and belongs to {other}, so it was not overwritten or deleted.";
+            return $$"""{"error":"{{error}}","reason":"OtherOwner","owner":"{{other}}"}""";
+        }
+
         if (!hasEndpoints && other is null)
             return Error("no member responded at ; check the endpoints and the TLS settings");
         if (Kept.TryAdd(url, owner))

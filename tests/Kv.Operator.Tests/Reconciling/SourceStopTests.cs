@@ -33,9 +33,7 @@ public sealed class SourceStopTests
         Assert.Contains(promote.Env, each => each is { Name: "KV_PROMOTE_LEASE_WAIT", Value: "90s" });
         Assert.Contains("wait 90 s", pair.Restore.Status.Plan!.Summary, Ordinal);
 
-        // An operator of 10.4.0 has recorded the seal meanwhile.
-        var recorded = new KvSealStatus { Id = pair.Standby.Members.SealIds.Min, Step = SealStep.Sealed };
-        pair.Standby.Change(cluster => (cluster.Spec.Replicas, cluster.Status.Seal) = (1, recorded));
+        pair.Standby.Change(cluster => cluster.Spec.Replicas = 1);
         await pair.UntilAsync(() => pair.Restore.Status.Phase == RestorePhase.Done);
         await pair.StepAsync(10);
         Assert.Empty(pair.Standby.Members.SealIds);
@@ -224,7 +222,7 @@ public sealed class SourceStopTests
 
     internal static async Task<Harness> WarnedSourceAsync()
     {
-        SitePair pair = await SitePair.StartAsync(prepare: sites => sites.Standby.Site!.HasEarlierImage = true);
+        SitePair pair = await SitePair.StartAsync(prepare: sites => sites.Standby.Site!.DoMarksOnlyWarn = true);
         await pair.AskAsync(PromotionMode.Forced);
         await pair.UntilAsync(() => SitePair.ReasonOf(pair.Source, "Degraded") == "Replaced");
         await pair.StepAsync(70);

@@ -36,7 +36,7 @@ public sealed class SpecCorrectionTests
         using Harness harness = await LostAsync();
         harness.Kubelet.GrowsOnMountOnly = growsOnMountOnly;
         harness.Kubelet.RoomNeeded["demo-0"] = Room;
-        Disasters.Ask(harness, "survivor=demo-0");
+        Disasters.Recover(harness, "demo-0");
         await harness.StepUntilAsync(() => IsBlocked(harness, BlockReason.RecoveryFailed));
 
         harness.Change(cluster => cluster.Spec.Storage.Size = "5Gi");
@@ -96,7 +96,7 @@ public sealed class SpecCorrectionTests
     public async Task A_survivor_whose_image_cannot_be_fetched_goes_on_when_that_is_corrected(RecoveryStep step)
     {
         using Harness harness = await LostAsync();
-        Disasters.Ask(harness, "survivor=demo-0");
+        Disasters.Recover(harness, "demo-0");
         await harness.StepUntilAsync(() => harness.Cluster!.Status.Recovery?.Step == step.ToString());
         harness.Kubelet.BadImages.Add(harness.Cluster!.Status.Image!);
         await harness.RunAsync(minutes: 1);

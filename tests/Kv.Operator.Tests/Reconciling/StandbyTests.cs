@@ -104,7 +104,7 @@ public sealed class StandbyTests
     public async Task A_sealed_source_keeps_its_image_and_after_a_forced_promotion_also_its_seal()
     {
         using SitePair pair = await SitePair.StartAsync();
-        pair.Standby.Site!.HasEarlierImage = true; // Its mark leaves the source running.
+        pair.Standby.Site!.DoMarksOnlyWarn = true;
         await pair.AskAsync(PromotionMode.Switchover, confirms: false);
         pair.Seal();
         await pair.UntilAsync(() => pair.IsSealed);
@@ -115,7 +115,7 @@ public sealed class StandbyTests
         await pair.UntilAsync(() => SitePair.ReasonOf(pair.Source, "Degraded") == "Replaced");
 
         pair.Annotate(Names.Unseal, key);
-        pair.Source.Change(cluster => cluster.Spec.Image = "kv-node:10.3.0");
+        Disasters.ForceImage(pair.Source, "kv-node:10.3.0");
         await pair.StepAsync(20);
 
         Assert.True(pair.IsSealed);
@@ -168,7 +168,7 @@ public sealed class StandbyTests
     }
 
     [Theory]
-    [InlineData("before 10.4.0")]
+    [InlineData("before 10.5.0")]
     [InlineData("no quorum")]
     public async Task A_seal_is_refused_while_a_member_cannot_be_sealed_or_most_are_down(string cause)
     {

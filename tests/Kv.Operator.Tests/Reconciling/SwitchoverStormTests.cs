@@ -8,7 +8,7 @@ namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>Switches back and forth while a client writes. Calls fail or arrive late, both operators die or have a
 /// rival, the bucket stalls, statuses are lost, old manifests return, and a person calls off at any moment. In some
-/// worlds, one site has the image of 10.4.0, or a minority of the source's members is down.</summary>
+/// worlds, one site's marks only warn, or a minority of the source's members is down.</summary>
 [Quick]
 public sealed class SwitchoverStormTests
 {
@@ -17,11 +17,11 @@ public sealed class SwitchoverStormTests
     public async Task No_write_is_lost_and_the_sites_never_both_accept_writes(int seed)
     {
         var random = new Random(seed);
-        int earlierSite = random.Next(4);
+        int warningSite = random.Next(4);
         using SitePair pair = await SitePair.StartAsync(
             random.Next(3) == 0 ? 3 : 1,
             isCacheBehind: true,
-            prepare: sites => sites.Both.ElementAtOrDefault(earlierSite)?.Site!.HasEarlierImage = true);
+            prepare: sites => sites.Both.ElementAtOrDefault(warningSite)?.Site!.DoMarksOnlyWarn = true);
         var storm = new Storm(pair, random);
         Omissions[] omissions = [.. pair.Both.Select(world => new Omissions(world, seed))];
         for (int round = 0; round < 2; round++)
@@ -159,7 +159,7 @@ public sealed class SwitchoverStormTests
 
                 SimulatedMembers members = pair.Standby.Members;
                 bool isAlone = members.VoterCount < Math.Min(2, pair.Standby.Cluster!.Spec.Replicas);
-                if (isAlone && members.Serves() && members.SealIds.Count == 0 && !pair.Standby.Site!.HasEarlierImage)
+                if (isAlone && members.Serves() && members.SealIds.Count == 0)
                     Assert.Fail($"One volume would hold a write.\n{pair.Story}");
                 if (!pair.IsSealed)
                     Assert.Fail($"Both sites accept writes.\n{pair.Story}");

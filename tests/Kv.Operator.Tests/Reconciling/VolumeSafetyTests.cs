@@ -96,7 +96,8 @@ public sealed class VolumeSafetyTests
     }
 
     [Theory]
-    [InlineData("member/wal/0.wal: checksum mismatch", false)]
+    [InlineData("""{"error":"checksum mismatch","exit-reason":"DatabaseDamaged"}""", false)]
+    [InlineData("member/wal/0.wal: checksum mismatch", true)]
     [InlineData("cannot resolve demo-0.demo-peers", true)]
     public async Task The_volume_of_a_crashing_member_is_deleted_only_if_the_error_names_the_data(
         string error, bool isKept)

@@ -33,7 +33,7 @@ public sealed class AuthScenarios(ScenarioFixture site) : IClassFixture<Scenario
         await UntilDeniedAsync(cluster, $"Check the password in the Secret {secret}");
         await NameSecretAsync(cluster, Password + "\n");
         await cluster.ChangeAsync("""{"replicas":2}""");
-        V1KvCluster ready = await UntilReadyAsync(cluster);
+        await UntilReadyAsync(cluster);
         await AddRootUserAsync(cluster, "backup", await AsRootAsync(cluster));
         string ofJobs = await NameSecretAsync(cluster, Password, "backup", "snapshotSecretName");
         await MustTakeSnapshotAsync(cluster);
@@ -45,7 +45,7 @@ public sealed class AuthScenarios(ScenarioFixture site) : IClassFixture<Scenario
         await site.Client.DeleteAsync<V1Pod>($"{cluster.Name}-0", site.Space);
         await cluster.UntilPodsAsync("lose a member", pods => pods.Count == 1);
         site.Operator.Start();
-        await cluster.AnnotateAsync(Names.Recover, $"survivor={cluster.Name}-1,confirm={ready.Uid()}");
+        await cluster.RestoreAsync(new RestoreOrigin { Survivor = new() { Member = $"{cluster.Name}-1" } });
         await cluster.UntilAsync(
             "recover", current => current.Status.LastRecovery is not null, 2 * ScenarioCluster.WaitTimeout);
         await UntilReadyAsync(cluster);

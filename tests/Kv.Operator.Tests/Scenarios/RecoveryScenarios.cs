@@ -124,10 +124,8 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
         Assert.Contains("its volume is lost", lost.Status.Message, Ordinal);
         await MustStayAsync(cluster, lost, survivor);
 
-        await cluster.AnnotateAsync(Names.Recover, $"survivor={survivor}");
-        await UntilReportedAsync(cluster, "RecoveryRefused", $"add confirm={before.Uid()}");
         start = Stopwatch.GetTimestamp();
-        await cluster.AnnotateAsync(Names.Recover, $"survivor={survivor},confirm={before.Uid()}");
+        await cluster.RestoreAsync(new RestoreOrigin { Survivor = new() { Member = survivor } });
         await cluster.UntilAsync("begin", current => current.Status.Recovery is not null);
         await site.Operator.KillAsync();
         site.Operator.Start();
@@ -140,7 +138,6 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
         await PutAsync(cluster, "after");
         await MustAgreeAsync(cluster);
         Assert.True(await RevisionAsync(cluster) > _floor);
-        Assert.Null(after.GetAnnotation(Names.Recover));
         Assert.Equal(1, after.Status.LastRecovery!.Number);
         Assert.Contains(after.Status.Members!, line => line.Name == survivor);
         Assert.True(
@@ -169,11 +166,10 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
 
         await LoseAsync(cluster, survivor: "");
         await UntilReportedAsync(cluster, "DataLost", "cluster from a snapshot");
-        await cluster.AnnotateAsync(Names.Recover, $"snapshot={taken.Name()},confirm={before.Uid()}");
-        await UntilReportedAsync(
-            cluster, "RecoveryRefused", "its sha256 is ", ScenarioCluster.WaitTimeout);
+        var origin = new RestoreOrigin { Snapshot = new() { Name = taken.Name() } };
+        Assert.Contains("its sha256 is ", (await cluster.RestoreAsync(origin)).Message, Ordinal);
         await WriteAsync(claim, taken.Status.Location!, snapshot);
-        await cluster.AnnotateAsync(Names.Recover, $"snapshot={taken.Name()},confirm={before.Uid()},attempt=2");
+        await cluster.RestoreAsync(origin);
         V1KvCluster after = await cluster.UntilAsync(
             "be ready", current => ScenarioCluster.IsReady(current) && current.Status.LastRecovery is not null);
 
@@ -181,7 +177,6 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
         Assert.True(await RevisionAsync(cluster) >= last + Bump);
         Assert.NotEqual(before.Status.ClusterId, after.Status.ClusterId);
         Assert.Equal(before.Uid(), after.Uid());
-        Assert.Null(after.GetAnnotation(Names.Recover));
     }
 
     /// <summary>A cluster that is ready, and has some keys.</summary>
@@ -245,13 +240,12 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
         Assert.Null(claim!.GetLabel(Names.Retained));
     }
 
-    private static Task<V1KvCluster> UntilReportedAsync(
-        ScenarioCluster cluster, string reason, string text, TimeSpan? within = null) =>
+    private static Task<V1KvCluster> UntilReportedAsync(ScenarioCluster cluster, string reason, string text) =>
         cluster.UntilAsync(
             $"say {reason} and {text}",
             current => current.Status.Conditions?.Any(each => each is { Type: "Degraded", Status: "True" } &&
                 each.Reason == reason && each.Message!.Contains(text, Ordinal)) == true,
-            within ?? ToldWithin);
+            ToldWithin);
 
     private Task<ScenarioCluster> BeginAsync(string claim, string path, int replicas) =>
         ScenarioCluster.CreateAsync(site, "copy", spec =>

@@ -116,6 +116,39 @@ internal sealed class ScenarioCluster : IAsyncDisposable
             return true;
         });
 
+    /// <summary>Creates a KvRestore, and confirms its plan if it gets one.</summary>
+    /// <returns>The status with that plan, or with which the restore has ended before.</returns>
+    public async Task<KvRestoreStatus> RestoreAsync(RestoreOrigin from)
+    {
+        string name = Site.NextName("restore");
+        await Site.Client.CreateAsync(new V1KvRestore
+        {
+            Metadata = new V1ObjectMeta { Name = name, NamespaceProperty = Site.Space },
+            Spec = new KvRestoreSpec { Cluster = Name, From = from },
+        });
+
+        long start = TimeProvider.System.GetTimestamp();
+        using var timer = new PeriodicTimer(Look);
+        while (true)
+        {
+            KvRestoreStatus status = (await Site.Client.GetAsync<V1KvRestore>(name, Site.Space))!.Status;
+            if (status.EndedAt is not null)
+                return status;
+            if (status.Plan is { } plan)
+            {
+                var confirmation = new V1Patch(
+                    new JsonObject { ["spec"] = new JsonObject { ["confirm"] = plan.Id } },
+                    V1Patch.PatchType.MergePatch);
+                await Site.Client.PatchAsync<V1KvRestore>(name, Site.Space, confirmation, WriteOptions.Default);
+                return status;
+            }
+
+            if (TimeProvider.System.GetElapsedTime(start) > 2 * WaitTimeout)
+                Assert.Fail($"{name} has got no plan: {status.Message}\n{Describe(await GetAsync())}");
+            await timer.WaitForNextTickAsync();
+        }
+    }
+
     /// <summary>Scales with kubectl, as a user would.</summary>
     public Task ScaleAsync(int replicas) => Site.Kubectl.RunAsync(
         "scale", $"kvc/{Name}", $"--replicas={replicas}", "--namespace", Site.Space);

@@ -2877,26 +2877,9 @@ spec:
                     description: The destination that this status is about.
                     type: string
                   dryRun:
-                    description: What the restore in the kvoperator.io/recover annotation would lead to.
+                    description: Only the operator of release 10.6.0 uses this field.
                     type: object
-                    properties:
-                      failed:
-                        description: True if the moment cannot be restored.
-                        type: boolean
-                      message:
-                        description: The result in words.
-                        type: string
-                      request:
-                        description: Value of the annotation.
-                        type: string
-                      revision:
-                        description: Revision at the moment.
-                        type: integer
-                        format: int64
-                      timeline:
-                        description: The timeline that has the moment. Unset until the dry run has succeeded.
-                        type: integer
-                        format: int32
+                    x-kubernetes-preserve-unknown-fields: true
                   earlierLife:
                     description: Set if this cluster began empty although the archive holds the writes of an earlier cluster with its name. This is the timeline with the newest of those writes.
                     type: object
@@ -3195,7 +3178,7 @@ spec:
                     description: Result of the recovery.
                     type: string
                   request:
-                    description: Value of the kvoperator.io/recover annotation that requested the recovery, or else kvr/NAME.
+                    description: What requested the recovery, as kvr/NAME.
                     type: string
                   restoreUid:
                     description: UID of the KvRestore.
@@ -3412,27 +3395,9 @@ spec:
                 type: integer
                 format: int32
               recoverRequest:
-                description: What became of the kvoperator.io/recover annotation.
+                description: Only the operator of release 10.6.0 uses this field.
                 type: object
-                properties:
-                  handled:
-                    description: Hashes of the last confirmed requests. None of them runs again.
-                    type: array
-                    maxItems: 64
-                    items:
-                      type: string
-                  ignored:
-                    description: True if the request has been handled before, and so needs no correction.
-                    type: boolean
-                  problem:
-                    description: Why the annotation has no effect.
-                    type: string
-                  restoreUid:
-                    description: UID of the KvRestore that the annotation has confirmed.
-                    type: string
-                  value:
-                    description: Value of the annotation.
-                    type: string
+                x-kubernetes-preserve-unknown-fields: true
               recovery:
                 description: The restore in place or recovery from quorum loss that is changing the cluster, if any.
                 type: object
@@ -3456,7 +3421,7 @@ spec:
                     type: integer
                     format: int32
                   request:
-                    description: Value of the kvoperator.io/recover annotation that requested the recovery, or else kvr/NAME.
+                    description: What requested the recovery, as kvr/NAME.
                     type: string
                   restoreUid:
                     description: UID of the KvRestore.

@@ -21,8 +21,6 @@ namespace Kv.Operator.Backups.Archives;
 internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
 {
     public const string ConditionType = ConditionTypes.ArchiveVerified;
-
-    private static readonly TimeSpan LeastDeadline = TimeSpan.FromHours(12);
     private static readonly TimeSpan RetryAfter = TimeSpan.FromHours(1);
 
     private readonly FolderJobs _jobs = new(client, clock);
@@ -134,7 +132,7 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
                 "archive", .. command, $"--from={SnapshotStorage.ArchiveUrlOf(layout, folder.Destination)}",
                 $"--scratch={SnapshotJob.ScratchFolder}",
             ]);
-        JobDeadline.SetForData(job, layout.Cluster, LeastDeadline);
+        JobDeadline.SetForData(job);
         ToolJob.KeepNode(job);
         job.Spec.Template.Spec!.Containers![0].Env!.Add(
             StoreAccess.FromSecret("AGE_IDENTITY", layout.ArchiveIdentitySecret, RestoreSource.IdentityKey));

@@ -79,7 +79,7 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
         {
             FindProblemAsync = () => new SnapshotPrerequisites(client).FindAsync(ArchiverPod.FolderOf(layout), token),
             Resources = JobResources.WithScratch([pod.Spec.Containers[0].Resources], scratchBytes),
-            IsUnfit = other => HasOldCredentials(other, credentials, layout) || LacksScratch(other, layout),
+            IsUnfit = other => HasOldCredentials(other, credentials) || LacksScratch(other, layout),
 
             // The old and the new archiver may overlap only if they encrypt for the same keys. Otherwise a restore that
             // starts from a snapshot for the new keys could meet a later log segment that needs the old keys.
@@ -87,14 +87,10 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
         };
     }
 
-    /// <summary>Whether an archiver pod was started with other bucket credentials than the Secret holds now. Two forms
-    /// of the hash are accepted, because operators before 10.4.0 salted it with the cluster's UID.</summary>
-    private static bool HasOldCredentials(V1Pod pod, V1Secret? credentials, ClusterLayout layout)
-    {
-        if (credentials is null || pod.GetAnnotation(CredentialsHash) is not { } hashInPod)
-            return false;
-        return hashInPod != credentials.Fingerprint() && hashInPod != credentials.Fingerprint(layout.Uid);
-    }
+    /// <summary>Whether an archiver pod was started with other bucket credentials than the Secret holds now.</summary>
+    private static bool HasOldCredentials(V1Pod pod, V1Secret? credentials) =>
+        credentials is not null && pod.GetAnnotation(CredentialsHash) is { } hashInPod &&
+        hashInPod != credentials.Fingerprint();
 
     /// <summary>Whether an archiver pod cannot be scheduled because no node has the scratch space that the operator
     /// requested for it. The next pod then omits that request, because an archiver without reserved scratch space is

@@ -6,8 +6,7 @@ internal enum AccessOutcome
     Passed,
     Failed,
 
-    /// <summary>The test of a backup destination's permissions cannot run, because its Job uses the members' image,
-    /// which is too old for that test.</summary>
+    /// <summary>An operator up to release 10.6.0 has stored that the members' image could not run the test.</summary>
     NotTested,
 }
 

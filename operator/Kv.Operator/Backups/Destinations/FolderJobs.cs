@@ -4,7 +4,6 @@ using Kv.Operator.Api;
 using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
-using Kv.Operator.Members.EarlierReleases;
 using Kv.Operator.Resources.Jobs;
 
 namespace Kv.Operator.Backups.Destinations;
@@ -23,15 +22,9 @@ internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
 
     /// <summary>Whether a stored condition is about this destination, and not about a destination that the spec named
     /// earlier.</summary>
-    /// <param name="recorded">The destination that the status records for the condition; null for operators before
-    /// 10.4.0, which named the destination only in the condition's message.</param>
-    public static bool IsAbout(V1Condition? condition, string? recorded, SnapshotDestination destination)
-    {
-        string place = AllowedDestinations.Describe(destination);
-        return recorded is null
-            ? condition?.Message?.StartsWith($"The destination {place} ", StringComparison.Ordinal) == true
-            : condition is not null && recorded == place;
-    }
+    /// <param name="recorded">The destination that the status records for the condition.</param>
+    public static bool IsAbout(V1Condition? condition, string? recorded, SnapshotDestination destination) =>
+        condition is not null && recorded == AllowedDestinations.Describe(destination);
 
     /// <summary>Starts a Job that runs a subcommand of <c>kv-node snapshot</c> on the cluster's folder. If the Job
     /// exists already, this method reads its state instead.</summary>
@@ -75,19 +68,11 @@ internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
         }
 
         string cause = result.Problem ?? failed?.Message ?? "The Job's result was lost.";
-
-        // An image that is too old to know the command prints its usage text instead of an error in JSON, so the Job
-        // ends without a reported failure.
-        bool isUnknownCommand = result.HasEnded && result.Failure is null &&
-            !JobImages.ReadsFolders(job.Spec.Template.Spec.Containers[0].Image);
         return new FolderOutcome
         {
             Job = job,
-            Failure = isUnknownCommand
-                ? Assessment.Problem(
-                    FolderOutcome.ImageTooOld,
-                    "The Job failed, and the members' image may be too old to have its command. Upgrade the cluster.")
-                : Assessment.Problem("JobFailed", cause),
+            Failure = Assessment.Problem("JobFailed", cause),
+            HasEndedWithoutResult = result is { HasEnded: true, Failure: null },
         };
     }
 
@@ -98,8 +83,6 @@ internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
 /// are null, the Job has not ended yet.</summary>
 internal sealed record FolderOutcome
 {
-    public const string ImageTooOld = Reasons.ImageTooOld;
-
     /// <summary>The Job that was read; null if it was only just started, could not be started, or was deleted to be
     /// started again.</summary>
     public V1Job? Job { get; init; }
@@ -107,6 +90,10 @@ internal sealed record FolderOutcome
     public string? Output { get; init; }
 
     public Assessment? Failure { get; init; }
+
+    /// <summary>Whether the Job's container has failed without writing an error in JSON, as it does if its image lacks
+    /// the command.</summary>
+    public bool HasEndedWithoutResult { get; init; }
 
     /// <summary>Why the Job has not started yet, as a clause; null if nothing is known to delay the Job.</summary>
     public string? Delay { get; init; }

@@ -72,9 +72,6 @@ internal static class RestoreAdmission
         bool isRestoredByVelero = restore.GetLabel(Names.VeleroRestore) is not null;
         if (isRestoredByVelero)
             return IsCopy;
-        bool isFromRecoverAnnotation = RestoreReader.RequestOf(restore) is not null;
-        if (isFromRecoverAnnotation && restore.GetAnnotation(Names.ClusterUid) != context.Layout.Uid)
-            return IsCopy;
 
         if (view.Desired.Seal is not null)
             return RestoreChecks.IsSealed;

@@ -20,7 +20,8 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
 
     private const int TtlSeconds = 86_400;
 
-    private static readonly TimeSpan LeastDeadline = TimeSpan.FromHours(12);
+    /// <summary>How long after a KvRestore's creation a Job whose result is lost is started again.</summary>
+    private static readonly TimeSpan RepeatWindow = TimeSpan.FromHours(12);
 
     /// <summary>How long a Job's pod may take to start. It allows time for an autoscaler to add a node.</summary>
     private static readonly TimeSpan StartMax = TimeSpan.FromMinutes(10);
@@ -130,7 +131,7 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
         // The Job is complete, but its result is gone, because a node drain also removes pods that have ended. Deleting
         // the Job makes the caller start another, which finds the restored data and gives the same result.
         if (JobConditions.IsComplete(job) &&
-            clock.GetUtcNow().UtcDateTime < context.Restore.CreationTimestamp() + LeastDeadline)
+            clock.GetUtcNow().UtcDateTime < context.Restore.CreationTimestamp() + RepeatWindow)
         {
             await client.DeleteAsync(job, "Background", cancellationToken);
             return new JobState.Running("");
@@ -171,7 +172,7 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
     {
         V1Job job = ToolJob.Build(context.Layout, context.Restore, name ?? NameOf(context, member), serviceAccount);
         job.SetLabel(Label, context.Restore.Uid());
-        JobDeadline.SetForData(job, context.Layout.Cluster, LeastDeadline);
+        JobDeadline.SetForData(job);
         ToolJob.KeepNode(job);
         job.Spec.TtlSecondsAfterFinished = TtlSeconds;
         V1PodSpec pod = job.Spec.Template.Spec!;

@@ -21,18 +21,17 @@ namespace Kv.Operator.Backups.Restores;
 /// Pending ─► Preparing ─► AwaitingConfirmation ─► Switching ─► Done
 ///    └───────────┴────────────────┴───────────────────┴──────► Refused, Failed, Expired or Withdrawn
 /// </code></summary>
-/// <remarks>A user, <c>kubectl kv restore</c> or <see cref="RecoverAnnotation"/> creates a KvRestore without
-/// spec.confirm. This controller records the cluster's state in status.basis and does the dry run while the cluster
-/// keeps serving: a Job restores the data onto a new, fenced volume. (Old volumes are only inspected, and
-/// <see cref="RecoveryPlans"/> compares the sources for a lost quorum.) The result is status.plan, which has an ID, an
-/// expiry time and a summary of what would be lost. The requester confirms by copying that ID to spec.confirm. A
-/// premature confirmation is refused, so a reapplied or restored manifest cannot start a restore. The controller
-/// repeats its checks and updates observedGeneration; only then does the planner see the confirmation. The planner runs
-/// <see cref="RestoreChecks"/> again, stores the recovery in the cluster's status, and stops the members. This
-/// controller copies the progress and the outcome from there to the KvRestore. All state is in Kubernetes objects, so a
-/// restarted operator continues where it stopped. If the plan has not begun within
-/// <see cref="RestoreChecks.PlanLife"/>, or the cluster has departed from the basis, the restore expires: the cluster
-/// is unchanged, and the prepared volume is deleted.</remarks>
+/// <remarks>A user or <c>kubectl kv restore</c> creates a KvRestore without spec.confirm. This controller records the
+/// cluster's state in status.basis and does the dry run while the cluster keeps serving: a Job restores the data onto a
+/// new, fenced volume. (Old volumes are only inspected, and <see cref="RecoveryPlans"/> compares the sources for a lost
+/// quorum.) The result is status.plan, which has an ID, an expiry time and a summary of what would be lost. The
+/// requester confirms by copying that ID to spec.confirm. A premature confirmation is refused, so a reapplied or
+/// restored manifest cannot start a restore. The controller repeats its checks and updates observedGeneration; only
+/// then does the planner see the confirmation. The planner runs <see cref="RestoreChecks"/> again, stores the recovery
+/// in the cluster's status, and stops the members. This controller copies the progress and the outcome from there to
+/// the KvRestore. All state is in Kubernetes objects, so a restarted operator continues where it stopped. If the plan
+/// has not begun within <see cref="RestoreChecks.PlanLife"/>, or the cluster has departed from the basis, the restore
+/// expires: the cluster is unchanged, and the prepared volume is deleted.</remarks>
 public sealed class RestoreReconciler(
     IKubernetesClient client,
     IClusterObjects cached,
@@ -47,13 +46,12 @@ public sealed class RestoreReconciler(
     private static readonly TimeSpan Recheck = TimeSpan.FromSeconds(2);
 
     private readonly LiveObjects _live = new(client);
-    private readonly RecoverAnnotation _annotation = new(client, events);
     private readonly RestorePreparation _preparation = new(client, clock);
     private readonly RestoreJobs _jobs = new(client, clock);
 
-    /// <summary>Advances all KvRestores of a cluster by one step. Before that, it turns the cluster's recover
-    /// annotation into a KvRestore, and deletes the volumes that were prepared for restores which have ended. If the
-    /// caches show no such work, it makes no request to the API server.</summary>
+    /// <summary>Advances all KvRestores of a cluster by one step. Before that, it deletes the volumes that were
+    /// prepared for restores which have ended. If the caches show no such work, it makes no request to the API
+    /// server.</summary>
     /// <returns>The requeue delay; null for no requeue.</returns>
     /// <exception cref="KubernetesException">The API server rejected a request; retry later.</exception>
     public async Task<TimeSpan?> ReconcileAsync(string @namespace, string name, CancellationToken cancellationToken)
@@ -65,8 +63,7 @@ public sealed class RestoreReconciler(
         }
 
         bool hasPreparedVolume = view.Observed.Volumes.Any(volume => volume.PreparedFor is not null);
-        bool hasRequest = view.Desired.Request is not null || seen.Status.RecoverRequest?.Value is not null;
-        if (!hasPreparedVolume && !hasRequest)
+        if (!hasPreparedVolume)
         {
             IEnumerable<V1KvRestore> known = await cached.RestoresOfAsync(@namespace, name, cancellationToken);
             if (known.All(IsAtRest))
@@ -83,8 +80,6 @@ public sealed class RestoreReconciler(
         var layout = new ClusterLayout(cluster, defaults);
         view = new PlanContext(view.Desired, view.Observed with { Record = RecordConverter.Read(cluster.Status) });
         IReadOnlyList<V1KvRestore> restores = await _live.RestoresOfAsync(@namespace, name, cancellationToken);
-        if (await _annotation.KeepAsync(layout, view, restores, cancellationToken))
-            return AtOnce;
         if (hasPreparedVolume)
         {
             bool isSwitching = view.Observed.Record.Recovery is { Source: not RecoverySource.Survivor };
@@ -178,6 +173,8 @@ public sealed class RestoreReconciler(
             return RestoreStep.Refuse(RestoreAdmission.IsCopy);
         if (FollowSwitch(context) is { } followed)
             return followed;
+        if (RetiredAnnotation.IsOn(restore))
+            return RestoreStep.Refuse(RetiredAnnotation.Explain(context.Layout.Cluster));
         if (!RestoreReader.IsAsked(restore, context.Layout) || context.View.Desired.IsDeleting)
             return new RestoreStep(RestorePhase.Withdrawn, "The request was withdrawn. The cluster was not changed.");
         if (restore is { Spec.Confirm: not null, Status.Plan: null })

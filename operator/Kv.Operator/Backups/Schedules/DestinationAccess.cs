@@ -105,11 +105,7 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
             layout.Cluster, type, new Assessment(status, reason, place + text), clock.GetUtcNow().UtcDateTime));
 
         if (outcome.Failure is { Reason: var reason, Message: var cause })
-        {
-            return reason == FolderOutcome.ImageTooOld
-                ? Report("Unknown", reason, $"was not tested. {cause}") with { Finished = outcome.Job }
-                : Report("False", reason, $"cannot be used: {cause}") with { Recheck = outcome.Recheck };
-        }
+            return Report("False", reason, $"cannot be used: {cause}") with { Recheck = outcome.Recheck };
 
         if (JobResult.Parse<MissingRights>(outcome.Output) is not { } missing)
         {

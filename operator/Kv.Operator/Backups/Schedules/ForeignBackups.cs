@@ -150,10 +150,7 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
         V1JobCondition? failed = _jobs.FailureOf(job, answer);
         if (failed is null && !JobConditions.IsComplete(job) && !answer.HasEnded)
             return null;
-        bool isUnknownCommand = answer is { HasEnded: true, WasKilled: false, Failure: null };
-        string cause = isUnknownCommand
-            ? "The members' image may be too old for this check."
-            : answer.Problem ?? failed?.Message ?? "The Job's result was lost.";
+        string cause = answer.Problem ?? failed?.Message ?? "The Job's result was lost.";
         return Failed(cluster, cause) with { Finished = job };
     }
 

@@ -405,9 +405,9 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
             },
             cancellationToken);
 
-    /// <summary>Removes an annotation with a user's request, such as a restore or a leadership transfer, from the
-    /// KvCluster once the request is handled. The annotation stays if the user has changed its value meanwhile, or if
-    /// the KvCluster was replaced by another of the same name.</summary>
+    /// <summary>Removes the annotation that asks for a certain leader from the KvCluster, once the request is handled.
+    /// The annotation stays if the user has changed its value meanwhile, or if the KvCluster was replaced by another of
+    /// the same name.</summary>
     private Task<V1KvCluster?> DropRequestAsync(
         ClusterLayout layout, ClusterAction.DropRequest drop, ReconcileState state, CancellationToken cancellationToken)
     {
@@ -418,9 +418,9 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
             cluster =>
             {
                 bool isSame =
-                    cluster.Uid() == layout.Uid && cluster.GetAnnotation(drop.Annotation)?.Trim() == drop.Request;
+                    cluster.Uid() == layout.Uid && cluster.GetAnnotation(Names.MoveLeader)?.Trim() == drop.Request;
                 if (isSame)
-                    cluster.SetAnnotation(drop.Annotation, null);
+                    cluster.SetAnnotation(Names.MoveLeader, null);
                 return isSame;
             },
             cancellationToken);

@@ -125,10 +125,6 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
             cluster.Status?.UpgradeSnapshot is { Step: not nameof(UpgradeSnapshotStep.Taking) } done ? done.From : null,
     };
 
-    /// <summary>The restore that the KvCluster's recover annotation requests; null if the annotation is not
-    /// set.</summary>
-    public RecoveryRequest? RecoveryRequest => RecoveryRequest.Read(cluster.GetAnnotation(Names.Recover));
-
     /// <summary>Where the archive is stored; null if the spec asks for no archive, or names no destination for it.
     /// </summary>
     public SnapshotDestination? ArchiveDestination =>

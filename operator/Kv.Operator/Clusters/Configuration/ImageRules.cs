@@ -51,6 +51,14 @@ public sealed record ImageRules(string? Named, string? Settled, string Default)
         {
             if (!IsChange || AllowsAnyVersion)
                 return null;
+
+            // A cluster that already runs such a release may still pull it from another registry.
+            if (Releases.IsRetired(Requested) && !VersionSteps.HaveSameVersionTag(Settled!, Requested))
+            {
+                return $"This operator does not move a cluster to release {Releases.OfImage(Requested)}. Choose " +
+                    $"{Releases.OldestSupported} or later.";
+            }
+
             Version? runningVersion =
                 VersionSteps.Parse(MemberVersion) ?? Releases.EtcdVersionOf(VersionSteps.OfImage(Settled!));
             return VersionSteps.Refusal(runningVersion, Requested, VersionSteps.Parse(DataVersion));

@@ -17,7 +17,6 @@ public enum BlockReason
     StoreFull,
     Corrupt,
     RestoreFailed,
-    RecoveryRefused,
     RecoveryFailed,
     UnsupportedVersion,
     UnexpectedVersion,

@@ -176,9 +176,8 @@ public abstract record ClusterAction(string Why)
         internal MemberRecord? Successor { get; init; }
 
         /// <summary>Returns the record in which the recovery in progress has entered the given step. Some steps change
-        /// more. Forcing puts the survivor in the phase Ready. Seeding clears the cluster ID if a new cluster must
-        /// form. And the step that names a Successor replaces the cluster's ID and all members with those of the
-        /// restored cluster.</summary>
+        /// more. Forcing puts the survivor in the phase Ready. The step that names a Successor replaces the
+        /// cluster's ID and all members with those of the restored cluster.</summary>
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now)
         {
             RecoveryRecord recovery = record.Recovery!;
@@ -191,11 +190,6 @@ public abstract record ClusterAction(string Why)
                     return next.ExpectingChange().Change(
                         recovery.Member,
                         member => member with { Phase = MemberPhase.Ready, Cause = null, Since = now, Reason = Why });
-
-                case RecoveryStep.Seeding when recovery.Member.Length == 0:
-                    // No volume has been filled with the restored data, so a new cluster must form. A cluster may form
-                    // only while its recorded ID is 0.
-                    return next with { ClusterId = 0 };
 
                 default:
                     if (Successor is null)
@@ -299,12 +293,9 @@ public abstract record ClusterAction(string Why)
     /// deleted.</param>
     public sealed record DropSnapshot(string Name, string Uid, string Version, string Why) : ClusterAction(Why);
 
-    /// <summary>Removes an annotation that holds a user's request from the KvCluster. The annotation stays if its value
-    /// is no longer <c>Request</c>.</summary>
-    public sealed record DropRequest(string Request, string Why) : ClusterAction(Why)
-    {
-        public string Annotation { get; init; } = Api.Names.Recover;
-    }
+    /// <summary>Removes the annotation that asks for a certain leader from the KvCluster. The annotation stays if its
+    /// value is no longer <c>Request</c>.</summary>
+    public sealed record DropRequest(string Request, string Why) : ClusterAction(Why);
 
     /// <summary>Takes a volume out of use ("fences" it). The claim is kept, but no longer belongs to a member, and no
     /// member may start from it.</summary>

@@ -119,9 +119,6 @@ public sealed record DesiredCluster
     /// defragmentation off.</summary>
     public long DefragmentFromBytes { get; init; }
 
-    /// <summary>The KvCluster's recover annotation; null if the annotation is not set.</summary>
-    public AnnotatedRequest? Request { get; init; }
-
     /// <summary>The release or etcd version in the image's tag; null if the tag is neither, or if version checks are
     /// disabled.</summary>
     public Version? Version { get; init; }

@@ -41,7 +41,7 @@ public sealed record ObservedMemberStatus(string Member, ulong Id, ulong Cluster
 
     public string Version { get; init; } = "";
 
-    /// <summary>The kv-node release; empty for etcd and for releases before 10.2.0.</summary>
+    /// <summary>The kv-node release; empty for etcd and for releases before 10.5.0.</summary>
     public string Release { get; init; } = "";
 
     /// <summary>The time since which the member's database and log have passed all of kv-node's background checks for

@@ -28,15 +28,3 @@ public sealed record ObservedRestore(RecoveryRecord Recovery, ulong ClusterId)
     /// take over from another site can no longer be called off.</summary>
     public DateTimeOffset? ExpiresAt { get; init; }
 }
-
-/// <summary>The KvCluster's recover annotation. This type holds only what the planner needs, because a KvRestore
-/// carries out the request.</summary>
-public sealed record AnnotatedRequest(string Text)
-{
-    /// <summary>Why the annotation has no effect; null if no problem is known.</summary>
-    public string? Problem { get; init; }
-
-    /// <summary>Whether the annotation asks for a dry run or was already handled, and so does not keep a healthy
-    /// cluster from being Ready.</summary>
-    public bool IsHarmless { get; init; }
-}

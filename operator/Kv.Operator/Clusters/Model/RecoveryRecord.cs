@@ -34,22 +34,19 @@ public enum RecoveryStep
     /// <summary>The operator takes the old members' claims out of use, which abandons the old cluster.</summary>
     Clearing,
 
-    /// <summary>The recovery has replaced the data. The operator removes the KvCluster's recover annotation, if that
-    /// annotation requested the recovery.</summary>
+    /// <summary>The recovery has replaced the data.</summary>
     Ending,
 }
 
 /// <summary>A recovery in progress, which replaces a cluster's data from a backup, a surviving member or another
 /// volume. It is saved in the KvCluster's status, because it cannot be derived from observation.</summary>
-/// <param name="Request">What requested the recovery: the value of the KvCluster's recover annotation, or the kind and
-/// name of the KvRestore.</param>
+/// <param name="Request">What requested the recovery, as kvr/NAME. It is only shown to users.</param>
 /// <param name="Number">The recovery's sequence number in this cluster, starting at 1.</param>
 public sealed record RecoveryRecord(string Request, int Number)
 {
     public RecoverySource Source { get; init; }
 
-    /// <summary>The member whose volume has the data to recover from; empty if that data has yet to be fetched from a
-    /// backup.</summary>
+    /// <summary>The member whose volume has the data to recover from; empty until that member is chosen.</summary>
     public string Member { get; init; } = "";
 
     /// <summary>The name of the KvSnapshot to restore; empty if the data comes from another source.</summary>
@@ -59,8 +56,8 @@ public sealed record RecoveryRecord(string Request, int Number)
     /// The standby's data must match that cluster's data at the seal. This is null for any other recovery.</summary>
     public string? Seal { get; init; }
 
-    /// <summary>The UID of the KvRestore that requested the recovery. It is empty if the recovery was begun by an
-    /// earlier release of the operator, which had no KvRestores.</summary>
+    /// <summary>The UID of the KvRestore that requested the recovery. It is empty if an operator before 10.3.0
+    /// began the recovery, which then cannot go on.</summary>
     public string RestoreUid { get; init; } = "";
 
     /// <summary>The revision at which the restored cluster begins (see <see cref="RevisionFloor"/>); 0 if the recovery
@@ -102,8 +99,7 @@ public sealed record RecoveryRecord(string Request, int Number)
 }
 
 /// <summary>A recovery that has ended, with or without success.</summary>
-/// <param name="Request">What requested the recovery, such as a KvRestore or the value of the recover
-/// annotation.</param>
+/// <param name="Request">What requested the recovery, as kvr/NAME. It is only shown to users.</param>
 /// <param name="Number">The recovery's sequence number in this cluster, starting at 1.</param>
 public sealed record PastRecovery(string Request, int Number)
 {

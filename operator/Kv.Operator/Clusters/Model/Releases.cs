@@ -11,6 +11,9 @@ public static class Releases
     /// <summary>The release of this operator.</summary>
     public static string Current { get; } = typeof(Releases).Assembly.GetName().Version!.ToString(3);
 
+    /// <summary>The oldest release whose programs work with this one. Older data still opens.</summary>
+    public static Version OldestSupported { get; } = new(10, 6, 0);
+
     /// <summary>The minor releases, the oldest first, and the minor etcd version of each.</summary>
     public static IReadOnlyList<(Version Release, Version Etcd)> Known { get; } =
     [
@@ -25,6 +28,9 @@ public static class Releases
     ];
 
     public static bool IsRelease(Version tag) => tag.Major >= FirstMajor;
+
+    /// <summary>Whether an image's tag names a release before <see cref="OldestSupported"/>.</summary>
+    public static bool IsRetired(string image) => OfImage(image) is { } release && release < OldestSupported;
 
     /// <summary>The release in an image's tag; null if the tag is not a release.</summary>
     public static Version? OfImage(string image) => VersionSteps.OfImage(image) is { } tag && IsRelease(tag)

@@ -68,8 +68,8 @@ public static partial class VersionSteps
             return $"The tag of the image {image} is not a version. Use a tag such as {Releases.Current}.";
         if (Releases.EtcdVersionOf(tag) is not { } to)
         {
-            string releases = string.Join(", ", Releases.Known.Select(each => each.Release));
-            return $"This operator does not support release {tag} (supported: {releases}). Upgrade the operator first.";
+            return $"This operator does not support release {tag}, but only {Releases.OldestSupported} to " +
+                $"{Releases.Current}. Upgrade the operator first.";
         }
 
         if (!Known.Any(known => IsOf(to, known)))

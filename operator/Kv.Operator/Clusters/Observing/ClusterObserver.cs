@@ -98,7 +98,7 @@ internal sealed class ClusterObserver(
             Snapshot = snapshot,
             LogClaims = found.LogClaims,
             CertificatesEndAt = certificates.EndsAt,
-            OtherProblems = ProblemsOf(certificates, observed.Now),
+            OtherProblems = [.. ProblemsOf(certificates, observed.Now), .. ProblemsOf(layout.Cluster)],
             AuthorityRotation = certificates.Rotation,
             AuthorityRotationOverride = certificates.Wait?.Override,
             AuthorityLoss = certificates.Loss,
@@ -107,6 +107,10 @@ internal sealed class ClusterObserver(
             Denial = poll.Denial is null ? null : state.Access.OnDenied(layout, certificates.Trust, poll.Denial),
         };
     }
+
+    private static Assessment[] ProblemsOf(V1KvCluster cluster) => RetiredAnnotation.IsOn(cluster)
+        ? [Assessment.Problem(ObservedKinds.RecoveryRefused.Reason, RetiredAnnotation.Explain(cluster))]
+        : [];
 
     /// <summary>An expired certificate is left out, because that problem follows from the status.</summary>
     private static Assessment[] ProblemsOf(ClusterCertificates certificates, DateTimeOffset now)

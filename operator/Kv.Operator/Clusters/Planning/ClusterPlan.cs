@@ -141,10 +141,6 @@ public static class ClusterPlan
         // may return only with the new image, and no snapshot can be taken without a quorum.
         new("upgrade without quorum", ProgressReason.Rolling, UpgradeRules.SkipForLostQuorum),
 
-        // Reports an invalid recover annotation on a cluster without a quorum. This rule follows the rules that
-        // recreate pods, so that a bad annotation cannot keep the cluster from healing by itself.
-        new("reject invalid recovery", ProgressReason.QuorumLost, RecoveryRules.RefuseRequest),
-
         // Reports a problem with the etcd cluster that is being adopted. This rule precedes "wait for quorum", so that
         // the status names the cause that the user must fix, and not only the missing quorum.
         new("report unreachable etcd", ProgressReason.Joining, AdoptionRules.ReportSource),
@@ -314,10 +310,6 @@ public static class ClusterPlan
         // Waits for the rest of a member's removal, such as the deletion of its pod and volume. This rule is late,
         // because a pod on a dead node may never terminate, and does no harm once its member is removed.
         new("wait for cleanup", ProgressReason.Removing, RemovalRules.AwaitCleanup),
-
-        // Reports on the recover annotation if the cluster has a quorum. This rule is late, because the annotation must
-        // not block the maintenance of a working cluster.
-        new("reject unneeded recovery", ProgressReason.Recovering, RecoveryRules.ReportRequest),
 
         // Waits for the pod of a healthy member to become ready. This rule is late, because a failing sidecar can keep
         // a pod unready forever, and must not block other work.

@@ -28,7 +28,7 @@ internal static class EventText
         ClusterAction.TakeSnapshot take => $"Taking the snapshot {take.Name}",
         ClusterAction.TakeLastSnapshot take => $"Taking the snapshot {take.Name}",
         ClusterAction.UpdatePeerUrl update => $"Changing the peer URL of {update.Member}",
-        ClusterAction.DropRequest drop => $"Removing the {drop.Annotation.Split('/')[^1]} annotation",
+        ClusterAction.DropRequest => "Removing the move-leader annotation",
         ClusterAction.FenceVolume fence => $"Retaining the volume of {fence.Member}",
         ClusterAction.UseVolume use => $"Using the volume of {use.Member}",
         ClusterAction.CreateVolume create => $"Creating a volume for {create.Member}",

@@ -32,14 +32,9 @@ public static class LeaderPlace
         if (!preferred.Any(each => each.IsHealthy))
             return Not("PreferredMemberDown", "no member in a preferred zone is healthy");
 
-        // A member whose release does not support spec.preferredLeaderZones answers without saying whether it is
-        // preferred.
-        bool isLeaderTooOld = leader.Answer is { IsPreferred: null };
-        bool areCandidatesTooOld = preferred.All(each => each.Answer?.IsPreferred is null);
-        return isLeaderTooOld || areCandidatesTooOld
-            ? Not("OlderRelease", "spec.preferredLeaderZones needs kv-node 10.4.0 or later")
-            : Not("AwaitingHandover", "it has not handed over yet to a member in a preferred zone. " +
-                "If that lasts, its log gives the reason");
+        return Not(
+            "AwaitingHandover",
+            "it has not handed over yet to a member in a preferred zone. If that lasts, its log gives the reason");
 
         Assessment Not(string reason, string why) => Assessment.False(reason, $"{leader.Name} leads, because {why}.");
     }

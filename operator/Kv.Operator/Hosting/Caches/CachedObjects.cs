@@ -40,7 +40,6 @@ public sealed class CachedObjects : IClusterObjects
     {
         (_live, _clock) = (live, clock);
         Clusters = new InformerOptions { Namespaces = namespaces };
-        Restores = Clusters with { IsOptional = true };
         Parts = Clusters with { LabelSelector = Names.Cluster };
         PresentParts = Parts with { MetadataOnly = true };
         Informer<V1Pod> pods = runtime.GetInformer<V1Pod>(Parts);
@@ -49,18 +48,14 @@ public sealed class CachedObjects : IClusterObjects
         volumes.AddIndex(ByCluster, claim => KeysOf(claim));
         (_pods, _volumes) = (pods, volumes);
         _clusters = runtime.GetInformer<V1KvCluster>(Clusters);
-        _restores = runtime.GetInformer<V1KvRestore>(Restores);
+        _restores = runtime.GetInformer<V1KvRestore>(Clusters);
         _restores.AddIndex(ByCluster, restore => [KeyOf(restore.Namespace() ?? "", restore.Spec.Cluster)]);
         _services = runtime.GetInformer<V1Service>(PresentParts);
         _budgets = runtime.GetInformer<V1PodDisruptionBudget>(PresentParts);
     }
 
-    /// <summary>The informer options that select the KvClusters to watch.</summary>
+    /// <summary>The informer options that select the KvClusters and the KvRestores to watch.</summary>
     public InformerOptions Clusters { get; }
-
-    /// <summary>The informer options for KvRestores. The informer is optional, because an installation with the CRDs or
-    /// the roles of an earlier release cannot list KvRestores.</summary>
-    public InformerOptions Restores { get; }
 
     /// <summary>The informer options that select the pods and claims of all clusters, by their cluster label.</summary>
     public InformerOptions Parts { get; }

@@ -50,21 +50,18 @@ internal sealed class UserControllers
             services, _client, services.GetRequiredService<CachedObjects>());
         _statuses = new UserStatus(_client, services.GetRequiredService<ISnapshotEvents>(), TimeProvider.System);
 
-        // The informer for KvUsers is optional, so that an installation with the CRDs or the roles of an earlier
-        // release keeps working, without KvUsers.
-        var clusters = new InformerOptions { Namespaces = options.Value.Namespaces };
-        InformerOptions users = clusters with { IsOptional = true };
-        (_clusters, _users) = (runtime.GetInformer<V1KvCluster>(clusters), runtime.GetInformer<V1KvUser>(users));
+        var watched = new InformerOptions { Namespaces = options.Value.Namespaces };
+        (_clusters, _users) = (runtime.GetInformer<V1KvCluster>(watched), runtime.GetInformer<V1KvUser>(watched));
         _users.AddIndex(ByCluster, user => [$"{user.Namespace()}/{user.Spec.Cluster}"]);
         runtime.AddController<V1KvCluster>(
             this,
-            new ControllerOptions { Name = "auth", Informer = clusters },
-            builder => builder.Watches<V1KvUser>(users, user => [ClusterOf(user)], ChangeFilters.ByIntent));
+            new ControllerOptions { Name = "auth", Informer = watched },
+            builder => builder.Watches<V1KvUser>(watched, user => [ClusterOf(user)], ChangeFilters.ByIntent));
         runtime.AddController<V1KvUser>(
             this,
-            new ControllerOptions { Name = "kvuser", Informer = users },
+            new ControllerOptions { Name = "kvuser", Informer = watched },
             builder => builder.AddFinalizer(Names.UserFinalizer, this).Watches<V1KvCluster>(
-                clusters,
+                watched,
                 cluster => UsersOf(cluster).Select(user => ObjectKey.Of(user)),
                 change => change.Type == WatchEventType.Deleted));
     }

@@ -1,7 +1,6 @@
 using System.Globalization;
 using k8s.Models;
 using Kv.Operator.Api;
-using Kv.Operator.Members.EarlierReleases;
 
 namespace Kv.Operator.Resources.Jobs;
 
@@ -33,15 +32,8 @@ internal static class JobDeadline
     }
 
     /// <summary>Sets the time limits of a Job whose work grows with the data. Kubernetes cannot see a Job's progress,
-    /// so kv-node watches its own progress and exits when it stalls, and needs no tight limit. An older image that may
-    /// not notice a stall may run for <paramref name="least"/>, plus one second for each MiB of the database.</summary>
-    public static void SetForData(V1Job job, V1KvCluster cluster, TimeSpan least)
-    {
-        TimeSpan runMax = JobImages.NoticesStalls(job.Spec.Template.Spec.Containers[0].Image)
-            ? LastResort
-            : least + TimeSpan.FromSeconds(JobResources.DatabaseBytesOf(cluster) >> 20);
-        Set(job, IdleMax, runMax);
-    }
+    /// so kv-node watches its own progress and exits when it stalls, and needs no tight limit.</summary>
+    public static void SetForData(V1Job job) => Set(job, IdleMax, LastResort);
 
     /// <summary>Checks whether a Job's container has exceeded the run time that the operator has noted in an annotation
     /// of the Job. Kubernetes' own deadline cannot enforce that limit, because it includes the wait for a

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using k8s.Models;
-using Kv.Operator.Members.EarlierReleases;
 using Kv.Operator.Resources.Pods;
 using Kv.Operator.Resources.ToolPods;
 
@@ -101,7 +100,7 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
                 .Max(pod => StateOf(pod)?.Running?.StartedAt),
             HasEnded = counted.Any(pod => StateOf(pod)?.Terminated is not null),
             WasKilled = counted.Any(pod => StateOf(pod)?.Terminated?.ExitCode > SignalExitBase),
-            Failure = error?.FailureOf(job),
+            Failure = error?.Failure(),
             OtherOwner = error?.OtherOwner(),
             LingeringPod = own.FirstOrDefault(IsLingering),
         };
@@ -236,8 +235,7 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
         }
     }
 
-    /// <summary>The JSON object that kv-node writes as its termination message. Earlier releases write no reason, so
-    /// their error text is searched for known phrases instead.</summary>
+    /// <summary>The JSON object that kv-node writes as its termination message.</summary>
     private sealed record Message(
         long? Revision,
         long? Size,
@@ -249,25 +247,11 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
         bool? Locked,
         DateTimeOffset? LockedUntil)
     {
-        /// <summary>Returns the kind of error that ended the Job. If an earlier release of kv-node has stated no
-        /// reason, the kind is guessed from the error's text and the Job's arguments.</summary>
-        public JobFailure FailureOf(V1Job job)
-        {
-            if (Reason is null)
-                return JobPhrases.ReasonOf(Error ?? "", job.Spec?.Template.Spec.Containers[0].Args ?? []);
-            return Enum.TryParse(Reason, out JobFailure known) ? known : JobFailure.Other;
-        }
+        public JobFailure Failure() => Enum.TryParse(Reason, out JobFailure known) ? known : JobFailure.Other;
 
         /// <summary>Returns the owner that is recorded beside a backup file, if the Job failed because the file belongs
-        /// to that other owner; otherwise null.</summary>
-        public string? OtherOwner()
-        {
-            if (Reason is null)
-                return JobPhrases.OwnerIn(Error ?? "");
-
-            // The owner is accepted only if it is a plain word, because the value comes from the bucket and becomes an
-            // argument of the next Job.
-            return Owner is not null && SafeWord.IsValid(Owner) ? Owner : null;
-        }
+        /// to that other owner; otherwise null. The owner is accepted only if it is a plain word, because the value
+        /// comes from the bucket and becomes an argument of the next Job.</summary>
+        public string? OtherOwner() => Owner is not null && SafeWord.IsValid(Owner) ? Owner : null;
     }
 }

@@ -4,7 +4,6 @@ using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
-using Kv.Operator.Members.EarlierReleases;
 using Kv.Operator.Resources.ApiCalls;
 using Kv.Operator.Resources.ToolPods;
 
@@ -46,25 +45,18 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
     }
 
     private static V1ResourceRequirements[] DefaultResourcesOf(V1Container container, ClusterLayout layout) =>
-        container.Args is ["snapshot", not "restore", ..] && JobImages.Streams(container.Image)
+        container.Args is ["snapshot", not "restore", ..]
             ? JobResources.ForStreaming(layout.Working.Spec.Resources)
             : JobResources.DefaultsFor(layout.Working.Spec.Resources);
 
     /// <summary>Returns the bytes of temporary disk space that the container's kv-node command needs. A trial restore
-    /// needs room for the whole database. So does a snapshot to S3 with an older image, which writes a local copy
-    /// first. A streamed snapshot needs room only to compute its hash.</summary>
-    private static long ScratchBytesOf(V1Container container, V1KvCluster cluster)
+    /// needs room for the whole database. A snapshot is streamed, and needs room only to compute its hash.</summary>
+    private static long ScratchBytesOf(V1Container container, V1KvCluster cluster) => container.Args switch
     {
-        bool isToS3 = container.Args?.Any(flag => flag.StartsWith("--to=s3:", StringComparison.Ordinal)) == true;
-        return container.Args switch
-        {
-            ["archive", "verify", ..] => JobResources.ScratchForCopy(cluster),
-            ["snapshot", "take", ..] when JobImages.Streams(container.Image) =>
-                JobResources.ScratchForHash(JobResources.DatabaseBytesOf(cluster)),
-            ["snapshot", "take", ..] when isToS3 => JobResources.ScratchForCopy(cluster),
-            _ => 0,
-        };
-    }
+        ["archive", "verify", ..] => JobResources.ScratchForCopy(cluster),
+        ["snapshot", "take", ..] => JobResources.ScratchForHash(JobResources.DatabaseBytesOf(cluster)),
+        _ => 0,
+    };
 
     /// <summary>Creates a Job, unless it already exists, after choosing its container's CPU, memory and temporary disk
     /// space. If there are several choices, the Job gets the first that the namespace's quotas and LimitRanges

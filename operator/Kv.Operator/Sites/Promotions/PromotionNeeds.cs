@@ -152,19 +152,8 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
         if (standby.Data.Revision is null || layout.Spec.Standby is null)
             return warnings;
 
-        // Rights describes the permissions of the source cluster's users. Only images from 10.5.0 on report it.
-        if (standby.Data.Rights is null)
-        {
-            warnings.Add(
-                "The standby's image is older than 10.5.0. So after a promotion, the cluster takes writes while only " +
-                "one volume has the data, leases do not wait for their clients, and the source does not stop by " +
-                "itself. Upgrade the standby.");
-        }
-        else if (await new BucketTrials(client, clock).TryNoticeAsync(layout, standby, token) is { } noticeWarning)
-        {
+        if (await new BucketTrials(client, clock).TryNoticeAsync(layout, standby, token) is { } noticeWarning)
             warnings.Add(noticeWarning);
-        }
-
         return warnings;
     }
 

@@ -21,7 +21,7 @@ internal static class UserDifferences
     /// known.</returns>
     public static string? Describe(StandbyStatus source, IReadOnlyList<V1KvUser> users)
     {
-        // A standby of an earlier release reports only the number of the source's KvUsers, not their rights.
+        // A position that release 10.4.0 has saved has only the number of the source's KvUsers, not their rights.
         if (source.Rights is not { } sourceRights)
         {
             return source.KvUsers > users.Count

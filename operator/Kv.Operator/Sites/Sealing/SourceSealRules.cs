@@ -36,11 +36,6 @@ internal static class SourceSealRules
         KvSealStatus seal = cluster.Status.Seal ?? new KvSealStatus();
         bool isActive = seal.Step is SealStep.Sealing or SealStep.Sealed;
 
-        // An operator of release 10.4.0 records a promotion seal in the status as if it were a source seal. That entry
-        // is dropped here, because the promotion seal would otherwise be set again after it is lifted.
-        if (isActive && seal.Id == Seals.OfPromotion(view.Observed.Record.ClusterId))
-            return new KvSealStatus { CalledOff = seal.CalledOff };
-
         // While the cluster has a seal or is getting one, a request to lift any other seal is ignored.
         string? sealToLift = SealRequest.LiftedIn(cluster);
         bool fitsActiveSeal = !isActive || sealToLift == seal.Id;
@@ -133,7 +128,7 @@ internal static class SourceSealRules
             return "etcd members belong to the cluster, and cannot be sealed. Finish the adoption first.";
         if (view.Members.FirstOrDefault(member => member.Answer is { Seal: null }) is { } unsealable)
         {
-            return $"{unsealable.Name} cannot be sealed, because it is etcd, or a release before 10.4.0. " +
+            return $"{unsealable.Name} cannot be sealed, because it is etcd, or a release before 10.5.0. " +
                 "Upgrade the cluster first.";
         }
 

@@ -48,7 +48,7 @@ internal static class SourceFates
         if (report.Fate?.Kind is FateKind.Restored or FateKind.Rebuilt or FateKind.Replaced)
             return Assess(report);
 
-        // The image of an earlier release reports a restored source only by this state.
+        // A standby that finds a later timeline of its source, but cannot tell the source's fate, reports this state.
         return report.State == StandbyState.SourceRestored
             ? Assessment.False(Reasons.SourceRestored, "The standby holds data from before its source was restored.")
             : null;

@@ -4,7 +4,6 @@ using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Configuration.Times;
 using Kv.Operator.Clusters.Model;
-using Kv.Operator.Members.EarlierReleases;
 using Kv.Operator.Resources.Jobs;
 using Kv.Operator.Resources.ToolPods;
 
@@ -41,7 +40,7 @@ public static class SnapshotJob
         var storage = SnapshotStorage.Of(snapshot);
         string members = string.Join(',', ReadyMembers(layout.Cluster).Select(layout.ClientUrlOf));
         V1Job job = BuildJob(snapshot, layout, storage, SnapshotNames.TakeJobOf(snapshot));
-        AllowForData(job, snapshot, layout);
+        AllowForData(job, snapshot);
         job.Spec.TtlSecondsAfterFinished = TakenTtlSeconds;
         V1Container container = job.Spec.Template.Spec!.Containers![0];
         container.Args =
@@ -95,7 +94,7 @@ public static class SnapshotJob
     {
         (SnapshotStorage storage, SnapshotStorage source) = (SnapshotStorage.Of(copy), SnapshotStorage.Of(original));
         V1Job job = BuildJob(copy, layout, storage, SnapshotNames.TakeJobOf(copy));
-        AllowForData(job, copy, layout);
+        AllowForData(job, copy);
         job.Spec.TtlSecondsAfterFinished = TakenTtlSeconds;
         source.AddTo(job.Spec.Template, SourceFolder, "FROM_");
         job.Spec.Template.Spec!.Containers![0].Args =
@@ -126,19 +125,10 @@ public static class SnapshotJob
     {
         var storage = SnapshotStorage.Of(snapshot);
         V1Job job = BuildJob(snapshot, layout, storage, SnapshotNames.CheckJobOf(snapshot));
-        AllowForData(job, snapshot, layout);
+        AllowForData(job, snapshot);
         job.Spec.TtlSecondsAfterFinished = TakenTtlSeconds;
-        V1Container container = job.Spec.Template.Spec.Containers[0];
-        if (JobImages.HasVerifyCommand(container.Image))
-        {
-            container.Args = ["snapshot", "verify", $"--at={storage.Url}", .. SharedFlags(snapshot, storage)];
-            return job;
-        }
-
-        // An older image has no verify command, so it gets a substitute command that checks the existing file.
-        container.Args =
-            [.. JobPhrases.VerifyCommand(storage.Url), $"--scratch={ScratchFolder}", .. SharedFlags(snapshot, storage)];
-        AcceptUnconfirmed(job);
+        job.Spec.Template.Spec.Containers[0].Args =
+            ["snapshot", "verify", $"--at={storage.Url}", .. SharedFlags(snapshot, storage)];
         return job;
     }
 
@@ -168,18 +158,18 @@ public static class SnapshotJob
 
     /// <summary>Gives a Job that reads a whole snapshot a deadline that is long enough, and asks autoscalers not to
     /// remove the Job's node while it runs.</summary>
-    private static void AllowForData(V1Job job, V1KvSnapshot snapshot, ClusterLayout layout)
+    private static void AllowForData(V1Job job, V1KvSnapshot snapshot)
     {
         ToolJob.KeepNode(job);
         if (DurationText.Parse(snapshot.Spec.Deadline) is { } deadline)
             JobDeadline.Set(job, startMax: deadline, runMax: deadline);
         else
-            JobDeadline.SetForData(job, layout.Cluster, DefaultDeadline);
+            JobDeadline.SetForData(job);
     }
 
     /// <summary>Makes the Job succeed if its snapshot is complete but no member has confirmed the hash. Without this
-    /// variable, kv-node keeps such a file but exits with an error, because earlier operators treat every successful
-    /// Job as verified.</summary>
+    /// variable, kv-node keeps such a file but exits with an error, because a script would take every success
+    /// for a verified snapshot.</summary>
     private static void AcceptUnconfirmed(V1Job job) => job.Spec.Template.Spec.Containers[0].Env.Add(
         new V1EnvVar { Name = "KV_SNAPSHOT_UNCONFIRMED_IS_RESULT", Value = "true" });
 

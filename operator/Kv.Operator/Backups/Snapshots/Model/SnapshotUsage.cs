@@ -1,8 +1,6 @@
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Api;
-using Kv.Operator.Clusters.Model;
-using Kv.Operator.Resources.ApiCalls;
 using Kv.Operator.Resources.Pods;
 
 namespace Kv.Operator.Backups.Snapshots.Model;
@@ -17,10 +15,8 @@ internal static class SnapshotUsage
     {
         string name = snapshot.Name();
 
-        // A recovery replaces the data of an existing cluster. The status names its snapshot once it has begun, and the
-        // recover annotation names it while the recovery is only requested.
-        bool isSourceOfRecovery = cluster.Status?.Recovery?.Snapshot == name ||
-            RecoveryRequest.Read(cluster.GetAnnotation(Names.Recover))?.From.Snapshot?.Name == name;
+        // A recovery replaces the data of an existing cluster. The status names its snapshot once it has begun.
+        bool isSourceOfRecovery = cluster.Status?.Recovery?.Snapshot == name;
 
         // A cluster without an ID has not formed yet. Its spec can name the snapshot to start from either by the
         // KvSnapshot's name or by the file's location.
@@ -33,7 +29,7 @@ internal static class SnapshotUsage
     /// with another kind of source contributes null.</summary>
     public static async Task<IEnumerable<string?>> OfRestoresAsync(
         IKubernetesClient client, string? @namespace, CancellationToken cancellationToken) =>
-        (await RestoreList.ListAsync(client, @namespace, cancellationToken))
+        (await client.ListAsync<V1KvRestore>(@namespace, cancellationToken: cancellationToken))
             .Where(each => each.Status.EndedAt is null).Select(each => each.Spec.From.Snapshot?.Name);
 
     /// <summary>Whether a location from a cluster's bootstrap settings refers to this KvSnapshot's file.</summary>

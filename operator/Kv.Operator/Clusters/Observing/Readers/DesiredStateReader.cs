@@ -30,7 +30,6 @@ public static class DesiredStateReader
             Tls = [ClientTlsOf(layout), PeerTlsOf(layout)],
             TlsOfTemplate = layout.TlsState,
             LeaderRequest = layout.Cluster.GetAnnotation(Names.MoveLeader)?.Trim(),
-            Request = RestoreReader.RequestOf(layout),
             Version = layout.Images.ExpectedVersion,
             VersionRefusal = layout.Images.Refusal,
             Upgrade = layout.Images.Upgrade,

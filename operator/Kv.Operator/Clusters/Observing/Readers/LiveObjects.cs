@@ -1,7 +1,6 @@
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Api;
-using Kv.Operator.Resources.ApiCalls;
 
 namespace Kv.Operator.Clusters.Observing.Readers;
 
@@ -25,7 +24,7 @@ public sealed class LiveObjects(IKubernetesClient client) : IClusterObjects
     public async Task<IReadOnlyList<V1KvRestore>> RestoresOfAsync(
         string @namespace, string cluster, CancellationToken cancellationToken) =>
     [
-        .. (await RestoreList.ListAsync(client, @namespace, cancellationToken))
+        .. (await client.ListAsync<V1KvRestore>(@namespace, cancellationToken: cancellationToken))
             .Where(each => each.Spec.Cluster == cluster),
     ];
 

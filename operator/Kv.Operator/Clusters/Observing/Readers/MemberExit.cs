@@ -1,7 +1,5 @@
 using System.Text.RegularExpressions;
 using k8s.Models;
-using Kv.Operator.Members.EarlierReleases;
-using Kv.Operator.Resources.Pods;
 
 namespace Kv.Operator.Clusters.Observing.Readers;
 
@@ -9,6 +7,14 @@ namespace Kv.Operator.Clusters.Observing.Readers;
 /// kv-node's log.</summary>
 public static partial class MemberExit
 {
+    /// <summary>The errors that come from a member's environment, and so say nothing about its data.</summary>
+    private static readonly string[] ExternalErrors =
+    [
+        "no space left", "disk quota exceeded", "out of memory", "OutOfMemory", "cannot allocate memory",
+        "invalid configuration", "configuration is wrong", "wrong in the configuration", "permission denied",
+        "is denied", "exec format error", "too many open files",
+    ];
+
     /// <summary>Classifies why a member's container has exited, so that the planner can tell damaged data from a
     /// problem of the environment, such as too little memory.</summary>
     /// <param name="ended">The container's last termination; null if the container has never exited.</param>
@@ -18,20 +24,14 @@ public static partial class MemberExit
             return ExitReason.Environment;
         if (ended?.Message is not { } message)
             return ExitReason.Other;
-        if (ReasonField().Match(message) is not { Success: true } field)
-        {
-            // The log states no reason, as with earlier releases, so the reason is guessed from known phrases. The last
-            // line counts as the error only after exit code 1, because the last line of a process that was killed is an
-            // ordinary log line.
-            return ExitPhrases.ReasonOf(message, ended.ExitCode == 1 ? ContainerError.Of(message) : "");
-        }
-
-        if (Enum.TryParse(field.Groups[1].Value, out ExitReason stated) && stated != ExitReason.Other)
+        Match field = ReasonField().Match(message);
+        if (field.Success && Enum.TryParse(field.Groups[1].Value, out ExitReason stated) && stated != ExitReason.Other)
             return stated;
 
-        // kv-node states no specific reason for an error of the operating system that has reached it only as text,
-        // without its error number. Such an error is recognized by its wording.
-        return ExitPhrases.BlamesEnvironment(message) ? ExitReason.Environment : ExitReason.Other;
+        // kv-node states no specific reason if it rejects its flags, if its runtime fails, or if an error of the
+        // operating system has reached it only as text. Such an error is recognized by its wording.
+        bool isExternal = ExternalErrors.Any(phrase => message.Contains(phrase, StringComparison.OrdinalIgnoreCase));
+        return isExternal ? ExitReason.Environment : ExitReason.Other;
     }
 
     // This pattern matches the field exit-reason at the end of a JSON log line. A key or a path that the line quotes

@@ -6,7 +6,7 @@ using Kv.Operator.Sites.Sealing;
 
 namespace Kv.Operator.Clusters.Observing.Readers;
 
-/// <summary>Converts KvRestores and the recover annotation to the planner's model.</summary>
+/// <summary>Converts KvRestores to the planner's model.</summary>
 internal static class RestoreReader
 {
     public static bool IsOver(V1KvRestore restore) => restore.Status.Phase >= RestorePhase.Done;
@@ -27,37 +27,14 @@ internal static class RestoreReader
         restore.Status is { Plan.Id: { } id } && restore.Spec.Confirm == id &&
         restore.Status.ObservedUid == restore.Uid();
 
-    /// <summary>Returns the request in the cluster's recover annotation for which the operator has created this
-    /// KvRestore; null if a user has created the KvRestore.</summary>
-    public static RecoveryRequest? RequestOf(V1KvRestore restore) =>
-        RecoveryRequest.Read(restore.GetAnnotation(Names.Recover));
-
     /// <summary>Whether a restore is still requested. Deleting the KvRestore or setting spec.callOff withdraws the
-    /// request. So does removing or changing the recover annotation for which the KvRestore was created.</summary>
+    /// request. A KvRestore of the <see cref="RetiredAnnotation"/> may finish, but must not begin.</summary>
     public static bool IsAsked(V1KvRestore restore, ClusterLayout layout)
     {
         if (restore.DeletionTimestamp() is not null || restore.Spec.CallOff == true)
             return false;
-        if (RequestOf(restore) is not { } original)
-            return true;
-        if (layout.RecoveryRequest is not { } present)
-            return false;
-        if (present.Text == original.Text)
-            return true;
-
-        // If the annotation has changed back to a value that the operator has already acted on, the restore stays
-        // requested, because such a value comes from an old manifest.
-        bool isCurrentRestore = layout.Cluster.Status.RecoverRequest?.RestoreUid == restore.Uid();
-        return isCurrentRestore && WasHandled(present, layout);
-    }
-
-    /// <summary>Whether the cluster's status shows that the operator has already acted on this value of the recover
-    /// annotation.</summary>
-    public static bool WasHandled(RecoveryRequest request, ClusterLayout layout)
-    {
-        KvClusterStatus? status = layout.Cluster.Status;
-        bool isListed = status?.RecoverRequest?.Handled?.Contains(request.Hash) == true;
-        return isListed || status?.Recovery?.Request == request.Text || status?.LastRecovery?.Request == request.Text;
+        bool hasBegun = layout.Cluster.Status?.Recovery?.RestoreUid == restore.Uid();
+        return hasBegun || !RetiredAnnotation.IsOn(restore);
     }
 
     /// <summary>Returns where a KvRestore takes its data from: a surviving member, a snapshot, the archive, a standby's
@@ -74,10 +51,10 @@ internal static class RestoreReader
     };
 
     /// <summary>Whether a restore may run only while the cluster has no quorum. That holds for a restore from a
-    /// surviving member. It also holds for a snapshot that the recover annotation names, because the annotation
-    /// confirms the restore before the user has seen a plan.</summary>
+    /// surviving member, and for a snapshot that the <see cref="RetiredAnnotation"/> has named.</summary>
     public static bool NeedsQuorumLoss(V1KvRestore restore) =>
-        restore.Spec.From.Survivor is not null || RequestOf(restore)?.From.Snapshot is not null;
+        restore.Spec.From.Survivor is not null ||
+        (restore.Spec.From.Snapshot is not null && RetiredAnnotation.IsOn(restore));
 
     /// <summary>Returns the restores that the planner may begin. The user's confirmation of a restore counts only once
     /// status.observedGeneration shows that the restore's controller has seen it and has passed its final checks. The
@@ -96,11 +73,10 @@ internal static class RestoreReader
     public static ObservedRestore Read(V1KvRestore restore)
     {
         KvRestoreBasis basis = restore.Status.Basis!;
-        string request = RequestOf(restore)?.Text ?? $"kvr/{restore.Name()}";
 
         // This value becomes the cluster's status.recovery when the restore begins. Seal matters only if a standby
         // takes over from another site, and is the ID of the seal at that site.
-        var recovery = new RecoveryRecord(request, basis.Recovery ?? 0)
+        var recovery = new RecoveryRecord($"kvr/{restore.Name()}", basis.Recovery ?? 0)
         {
             Source = SourceOf(restore),
             Member = IsComparing(restore) ? "" : basis.Member ?? "",
@@ -120,27 +96,6 @@ internal static class RestoreReader
             Revision = restore.Status.Plan?.Revision,
             MayGoBack = basis.SafeRevision is not null,
             ExpiresAt = IsCommitted(restore) ? null : RecordConverter.ToTime(restore.Status.Plan?.ExpiresAt),
-        };
-    }
-
-    /// <summary>Describes the KvCluster's recover annotation for the planner. Returns null if the annotation is not
-    /// set.</summary>
-    public static AnnotatedRequest? RequestOf(ClusterLayout layout)
-    {
-        if (layout.RecoveryRequest is not { } request)
-            return null;
-        KvRecoverRequestStatus? status = layout.Cluster.Status?.RecoverRequest;
-
-        // The controller for restores notes in the status which value of the annotation it has examined, and the
-        // result.
-        bool isExamined = status?.Value == request.Text;
-
-        // A harmless request is a dry run or has already been handled, and so does not keep the cluster from being
-        // Ready.
-        return new AnnotatedRequest(request.Text)
-        {
-            Problem = isExamined ? status!.Problem : null,
-            IsHarmless = request.IsDryRun || (isExamined ? status!.Ignored == true : WasHandled(request, layout)),
         };
     }
 }

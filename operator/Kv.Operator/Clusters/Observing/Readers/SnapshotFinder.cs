@@ -22,22 +22,14 @@ public sealed class SnapshotFinder(IKubernetesClient client)
     public async Task<(RestoreSource? Source, string? Problem)> FindAsync(
         ClusterLayout layout, ClusterRecord record, DateTimeOffset now, CancellationToken cancellationToken)
     {
-        // Recovery is a restore that replaces an existing cluster's data. If it names a member, that member's volume
-        // already has the data. Without a recovery, spec.bootstrap names the backup.
-        if (record.ClusterId != 0 || record.Recovery is { Member.Length: > 0 })
+        // A recovery, which replaces an existing cluster's data, starts on a volume that already has the data.
+        if (record.ClusterId != 0 || record.Recovery is not null)
             return (null, null);
-        (RestoreSource? source, string? problem) = await (record.Recovery switch
-        {
-            null => FindForBootstrapAsync(layout, cancellationToken),
-            { Source: RecoverySource.Snapshot, Snapshot: var name } =>
-                FindAsync(layout, name, SnapshotSource.DefaultBump, cancellationToken),
-            { Request: var request } => FindInArchiveAsync(layout, TriedMomentOf(layout, request), cancellationToken),
-        });
-
+        (RestoreSource? source, string? problem) = await FindForBootstrapAsync(layout, cancellationToken);
         if (source is null)
             return (null, problem);
 
-        if (record.Recovery is null && layout.Spec.Bootstrap?.FromSnapshot is { } desired)
+        if (layout.Spec.Bootstrap?.FromSnapshot is { } desired)
         {
             source = source with { BucketAsOf = desired.BucketAsOf };
             if (desired.NewRevision is { } at)
@@ -109,17 +101,6 @@ public sealed class SnapshotFinder(IKubernetesClient client)
         return SourceOf(snapshot, bump) is { } source
             ? await CheckAsync(layout, source, cancellationToken)
             : (null, $"The KvSnapshot {name} has an invalid location, {snapshot.Status.Location}.");
-    }
-
-    /// <summary>Returns the point in the archive to which a recovery must restore, if an earlier release of the
-    /// operator began that recovery. Such a recovery uses the timeline that its dry run has chosen.</summary>
-    /// <param name="request">The value of the recover annotation that requested the recovery.</param>
-    private static ArchiveOrigin TriedMomentOf(ClusterLayout layout, string request)
-    {
-        ArchiveOrigin moment = RecoveryRequest.Read(request)?.From.Archive ?? new ArchiveOrigin();
-        if (layout.Cluster.Status?.Archive?.DryRun is { Timeline: { } timeline } tried && tried.Request == request)
-            moment.Timeline = timeline;
-        return moment;
     }
 
     /// <summary>Returns where and how to read the backup that spec.bootstrap.fromSnapshot names for a new cluster, or

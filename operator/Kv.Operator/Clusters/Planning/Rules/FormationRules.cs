@@ -59,7 +59,7 @@ public static class FormationRules
         {
             // Retained claims that are annotated with a cluster ID show that this KvCluster has had data before. An
             // empty cluster must not silently take its place.
-            bool hasFormerMembers = context.Observed.Record.Recovery is null &&
+            bool hasFormerMembers =
                 context.Observed.Volumes.Any(volume => volume is { IsOurs: true, IsRetained: true, MarkedFor: not 0 });
             if (hasFormerMembers)
             {

@@ -1,4 +1,3 @@
-using Kv.Operator.Api;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Planning.Context;
 
@@ -27,6 +26,6 @@ public static class LeaderRules
             _ => new ClusterAction.MoveLeader(leader.Member, name, wanted.Entry!.Id, "An annotation requested it."),
         };
 
-        ClusterAction Drop(string why) => new ClusterAction.DropRequest(name, why) { Annotation = Names.MoveLeader };
+        ClusterAction Drop(string why) => new ClusterAction.DropRequest(name, why);
     }
 }

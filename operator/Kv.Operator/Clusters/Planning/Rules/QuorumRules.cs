@@ -22,8 +22,7 @@ public static class QuorumRules
         if (!haveAllLostData || !isNoVolumeLeft || context.Quorum.Holds)
             return null;
 
-        // If the user has already asked for a restore with an invalid annotation, that mistake is reported instead.
-        return RecoveryRules.RefuseRequest(context) ?? new ClusterAction.Blocked(
+        return new ClusterAction.Blocked(
             BlockReason.DataLost,
             "All volumes with the cluster's data are lost. " +
             "Recover the cluster from a snapshot or its archive with a KvRestore.");

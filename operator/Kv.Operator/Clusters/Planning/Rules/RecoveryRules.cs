@@ -17,8 +17,7 @@ public static class RecoveryRules
     /// <summary>Begins the recovery that a confirmed KvRestore asks for, or takes the next step of the recovery in
     /// progress. Every recovery first stops all members (the step Fencing). It then either makes one surviving member
     /// the only member (Forcing and Restarting), or starts a new member on a volume with restored data (Seeding) and
-    /// takes the old volumes out of use (Clearing). Returns null if no recovery is due or in progress, or if the
-    /// bootstrap rule has to form the restored cluster.</summary>
+    /// takes the old volumes out of use (Clearing). Returns null if no recovery is due or in progress.</summary>
     public static ClusterAction? Recover(PlanContext context)
     {
         if (Begin(context) is { } beginning)
@@ -26,58 +25,32 @@ public static class RecoveryRules
         return context.Observed.Record.Recovery switch
         {
             null => null,
+            { Step: RecoveryStep.Ending } recovery => End(recovery),
+            { RestoreUid: "" } => BlockWithoutRestore(),
             { Step: RecoveryStep.Fencing } recovery => Withdraw(context, recovery) ?? Stop(context, recovery),
             { Step: RecoveryStep.Forcing } recovery => SurvivorRules.Force(context, recovery),
             { Step: RecoveryStep.Restarting } recovery => SurvivorRules.Restart(context, recovery),
-            { Step: RecoveryStep.Ending } recovery => End(context, recovery),
-
-            // Only an earlier release of the operator began recoveries without a member whose volume has the data.
-            { Member: "" } recovery => FinishUnprepared(context, recovery),
             { Step: RecoveryStep.Seeding } recovery => SwitchRules.Seed(context, recovery),
             var recovery => SwitchRules.Clear(context, recovery),
         };
     }
 
-    /// <summary>Blocks the plan if the cluster has no quorum and its recover annotation is invalid, so that the user
-    /// learns that the annotation will not bring the quorum back. Returns null in any other case.</summary>
-    public static ClusterAction? RefuseRequest(PlanContext context) =>
-        context is { Observed.Record.Recovery: null, Quorum.Holds: false, Desired.Request.Problem: { } problem }
-            ? new ClusterAction.Blocked(BlockReason.RecoveryRefused, problem)
-            : null;
-
-    /// <summary>Reports on the recover annotation of a cluster that has a quorum: either why the request is refused, or
-    /// that its KvRestore is still preparing the data. Returns null if there is no annotation, or if the request is a
-    /// dry run or was already handled.</summary>
-    public static ClusterAction? ReportRequest(PlanContext context) => context.Desired.Request switch
-    {
-        null or { IsHarmless: true } => null,
-        { Problem: { } problem } => new ClusterAction.Blocked(BlockReason.RecoveryRefused, problem),
-        _ => context.Wait("the KvRestore of the recover annotation to prepare the data"),
-    };
-
-    /// <summary>Returns the KvRestore that started the recovery. Returns null if that KvRestore was withdrawn, or if an
-    /// earlier release of the operator began the recovery without a KvRestore.</summary>
+    /// <summary>Returns the KvRestore that started the recovery. Returns null if that KvRestore was withdrawn.
+    /// </summary>
     internal static ObservedRestore? RestoreOf(PlanContext context, RecoveryRecord recovery) =>
         context.Observed.Restores.FirstOrDefault(each => each.Recovery.RestoreUid == recovery.RestoreUid);
 
-    /// <summary>Cancels the replacement of the cluster's data if its KvRestore or recover annotation was withdrawn, or
-    /// if it was meant for a lost quorum and the quorum is back. Returns null if the recovery must go on. A cluster
-    /// without an ID always goes on, because there is no old cluster to return to, and an empty cluster would
-    /// form.</summary>
+    /// <summary>Cancels the replacement of the cluster's data if its KvRestore was withdrawn, or if it was meant for a
+    /// lost quorum and the quorum is back. Returns null if the recovery must go on. A cluster without an ID always goes
+    /// on, because there is no old cluster to return to, and an empty cluster would form.</summary>
     internal static ClusterAction? Withdraw(PlanContext context, RecoveryRecord recovery)
     {
         if (!context.HasFormed)
             return null;
 
-        ObservedRestore? restore = RestoreOf(context, recovery);
-        bool isFromKvRestore = recovery.RestoreUid.Length > 0;
-        bool isRequested = isFromKvRestore ? restore is not null : context.Desired.Request?.Text == recovery.Request;
-        if (!isRequested)
+        if (RestoreOf(context, recovery) is not { } restore)
             return new ClusterAction.EndRecovery("The recovery request was withdrawn before any data was changed.");
-
-        bool needsQuorumLoss =
-            isFromKvRestore ? restore is { NeedsQuorumLoss: true } : recovery.Source != RecoverySource.Archive;
-        return needsQuorumLoss && context.Quorum.Holds
+        return restore.NeedsQuorumLoss && context.Quorum.Holds
             ? new ClusterAction.EndRecovery("The recovery was cancelled because the cluster has quorum again.")
             : null;
     }
@@ -148,16 +121,6 @@ public static class RecoveryRules
         return hasVolume && RestoreChecks.Awaited(context, restore.Recovery.Source, restore.NeedsQuorumLoss) is null;
     }
 
-    /// <summary>Returns the step with which a recovery goes on once all members have stopped. Forcing makes a surviving
-    /// member the only member. Seeding starts a new member on the volume that has the restored data. If no such volume
-    /// was prepared, Clearing first takes the old volumes out of use.</summary>
-    private static RecoveryStep StepAfterStop(RecoveryRecord recovery)
-    {
-        if (recovery.Source == RecoverySource.Survivor)
-            return RecoveryStep.Forcing;
-        return recovery.Member.Length > 0 ? RecoveryStep.Seeding : RecoveryStep.Clearing;
-    }
-
     /// <summary>Returns the number of members of the cluster that a recovery replaces. A standby has no members, but
     /// may still have pods of the cluster that it was before. The members of that cluster are counted by the volumes
     /// that were fenced when it became a standby.</summary>
@@ -176,7 +139,7 @@ public static class RecoveryRules
     /// </summary>
     private static ClusterAction Stop(PlanContext context, RecoveryRecord recovery)
     {
-        RecoveryStep next = StepAfterStop(recovery);
+        RecoveryStep next = recovery.Source == RecoverySource.Survivor ? RecoveryStep.Forcing : RecoveryStep.Seeding;
         ObservedPod[] pods =
         [
             .. context.Observed.Pods.Where(pod => pod.IsOurs)
@@ -203,31 +166,16 @@ public static class RecoveryRules
             : DeletePod(pods[0], "All members must stop before the recovery.");
     }
 
-    /// <summary>Continues a recovery that an earlier release of the operator began without preparing a volume. Such a
-    /// recovery takes the old volumes out of use first, and then leaves the restore to the bootstrap rule. This method
-    /// returns null while it waits for that rule to form the cluster.</summary>
-    private static ClusterAction? FinishUnprepared(PlanContext context, RecoveryRecord recovery)
-    {
-        string source = recovery.DescribeSource();
-        if (recovery.Step == RecoveryStep.Clearing)
-        {
-            return FenceOthers(context, recovery, member => context.Desired.SerialOf(member) < recovery.FirstSerial) ??
-                new ClusterAction.AdvanceRecovery(
-                    RecoveryStep.Seeding, $"The old members are removed. Restoring {source}.");
-        }
+    /// <summary>Stops the plan for a recovery that has no KvRestore. Such a recovery has prepared no volume, and a
+    /// guess at its next step could form an empty cluster.</summary>
+    private static ClusterAction.Blocked BlockWithoutRestore() => new(
+        BlockReason.RecoveryFailed,
+        "An operator before release 10.3.0 began this recovery, and this operator cannot continue it. Run the " +
+        "operator of release 10.6.0 until the recovery has ended.");
 
-        return context.HasFormed
-            ? new ClusterAction.AdvanceRecovery(RecoveryStep.Ending, $"The cluster was restored from {source}.")
-            : null;
-    }
-
-    /// <summary>Finishes a recovery that has replaced the cluster's data. If the KvCluster's recover annotation
-    /// requested the recovery, that annotation is removed first. The next pass then records the recovery as ended, with
-    /// a message that says where the data came from.</summary>
-    private static ClusterAction End(PlanContext context, RecoveryRecord recovery)
+    /// <summary>Records that a recovery has replaced the cluster's data, and where the data came from.</summary>
+    private static ClusterAction.EndRecovery End(RecoveryRecord recovery)
     {
-        if (context.Desired.Request?.Text == recovery.Request)
-            return new ClusterAction.DropRequest(recovery.Request, "The recovery is complete.");
         if (recovery.Source == RecoverySource.Standby)
             return new ClusterAction.EndRecovery("The standby was promoted.");
         return new ClusterAction.EndRecovery(

@@ -160,8 +160,8 @@ public static class RestoreChecks
             volume is { IsOurs: true, IsTerminating: false, IsLost: false, Origin: VolumeOrigin.Here });
 
     /// <summary>Returns how recent the member's log is, for comparison with other members, or null if the member does
-    /// not answer. Images of earlier releases report only their commit index. So if any member lacks the last entry's
-    /// term and index, all members are compared by their commit index, and the term is 0.</summary>
+    /// not answer. etcd reports only its commit index. So if any member lacks the last entry's term and index, all
+    /// members are compared by their commit index, and the term is 0.</summary>
     public static (ulong Term, ulong Index)? RecencyOf(PlanContext context, MemberContext member)
     {
         if (member.Answer is not { } answer)

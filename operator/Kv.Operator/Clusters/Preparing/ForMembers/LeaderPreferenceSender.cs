@@ -1,9 +1,7 @@
-using Grpc.Core;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Clusters.Observing.Readers;
 using Kv.Operator.Members;
-using Kv.Operator.Members.EarlierReleases;
 using Kvoperator;
 
 namespace Kv.Operator.Clusters.Preparing.ForMembers;
@@ -44,34 +42,20 @@ internal static class LeaderPreferenceSender
     private static async Task SendAsync(
         MemberEndpoint member, bool isPreferred, IMemberCalls calls, CancellationToken token)
     {
+        var request = new SetPreferredRequest { IsPreferred = isPreferred };
         try
         {
             await calls.CallAsync(
                 member,
                 "take spec.preferredLeaderZones",
-                (invoker, options) => SetAsync(invoker, isPreferred, options),
+                async (invoker, options) =>
+                    await new MemberState.MemberStateClient(invoker).SetPreferredAsync(request, options),
                 token);
         }
         catch (MemberCallException)
         {
             // The failure is ignored, because the next pass sees that the member still has the wrong preference, and
             // tries again.
-        }
-    }
-
-    /// <summary>Makes the gRPC call that tells a member whether it is preferred as the leader. A member of an earlier
-    /// release lacks that call, and gets the same value in a header of a status request instead.</summary>
-    private static async Task<SetPreferredResponse> SetAsync(CallInvoker member, bool isPreferred, CallOptions options)
-    {
-        try
-        {
-            var request = new SetPreferredRequest { IsPreferred = isPreferred };
-            return await new MemberState.MemberStateClient(member).SetPreferredAsync(request, options);
-        }
-        catch (RpcException exception) when (exception.StatusCode == StatusCode.Unimplemented)
-        {
-            await StatusHeaders.SetPreferredAsync(member, isPreferred, options);
-            return new SetPreferredResponse();
         }
     }
 }

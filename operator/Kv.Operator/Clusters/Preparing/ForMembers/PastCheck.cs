@@ -23,8 +23,8 @@ public sealed class PastCheck
     /// <summary>Maps the name of each Job, which is a hash of its settings, to its last result.</summary>
     private Dictionary<string, Reading> _readings = [];
 
-    /// <summary>The cluster's image, if its tag names no release, and it has failed to read the archive as an earlier
-    /// release does.</summary>
+    /// <summary>The cluster's image, if its tag names no release, and it has failed to read the archive as release
+    /// 10.6.0 does.</summary>
     private string? _oldImage;
 
     /// <param name="source">The backup that spec.bootstrap names; null if there is none, or it is not found.</param>
@@ -79,7 +79,7 @@ public sealed class PastCheck
     private bool TryNoteOldImage(FolderOutcome outcome, ImageRules images)
     {
         string? image = outcome.Job?.Spec.Template.Spec.Containers[0].Image;
-        if (outcome.Failure?.Reason != FolderOutcome.ImageTooOld || image == images.Default)
+        if (!outcome.HasEndedWithoutResult || image == images.Default || Releases.OfImage(image!) is not null)
             return false;
         _oldImage = images.ForJobs;
         return true;
