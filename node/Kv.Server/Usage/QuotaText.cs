@@ -1,5 +1,5 @@
-using System.Globalization;
 using System.Text.RegularExpressions;
+using Kv.Primitives;
 using Kv.Server.Configuration;
 using YamlDotNet.Core;
 
@@ -95,11 +95,8 @@ internal static partial class QuotaText
 
     private static long ReadSize(YamlValue.Text text)
     {
-        if (Size().Match(text.Value) is not { Success: true, Groups: [_, var number, var unit, var binary] })
+        if (!Size().IsMatch(text.Value) || QuantityText.Parse(text.Value) is not { } bytes)
             throw Fault(text, $"'{text.Value}' must be a positive number with a unit, such as 500Mi or 1.5G");
-        int power = " KMGT".IndexOf(unit.Value, StringComparison.OrdinalIgnoreCase);
-        decimal factor = (decimal)Math.Pow(binary.Length > 0 ? 1024 : 1000, power);
-        decimal bytes = decimal.Parse(number.ValueSpan, CultureInfo.InvariantCulture) * factor;
         return (long)Math.Min(BytesMax, Math.Ceiling(bytes));
     }
 
@@ -108,6 +105,6 @@ internal static partial class QuotaText
     [GeneratedRegex(@"^[!-)+-~]{0,199}[/:._-]\z")]
     private static partial Regex Prefix();
 
-    [GeneratedRegex(@"^(?=.*[1-9])((?:0|[1-9][0-9]{0,8})(?:\.[0-9]{1,9})?)(k(?!i)|K(?=i)|[MGT])(i?)\z")]
+    [GeneratedRegex(@"^(?=.*[1-9])(0|[1-9][0-9]{0,8})(\.[0-9]{1,9})?([kMGT]|[KMGT]i)\z")]
     private static partial Regex Size();
 }

@@ -1,6 +1,6 @@
-using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Model;
+using Kv.Primitives;
 
 namespace Kv.Operator.StatusPage;
 
@@ -43,7 +43,7 @@ internal sealed class MemberTable(V1KvCluster cluster)
 
     /// <summary>Returns the cluster's storage quota in bytes. If the spec has no quota, or one that cannot be parsed
     /// because the spec is invalid, the result is the default quota from the status, which may be null.</summary>
-    private long? Quota() => ExactQuantity.TryParse(cluster.Spec.Storage.Quota ?? "", out decimal quota)
+    private long? Quota() => QuantityText.Parse(cluster.Spec.Storage.Quota) is { } quota
         ? (long)Math.Ceiling(quota)
         : cluster.Status?.DefaultQuota;
 

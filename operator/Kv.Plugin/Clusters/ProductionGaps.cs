@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Kv.Operator.Api;
 using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
+using Kv.Primitives;
 
 namespace Kv.Plugin.Clusters;
 
@@ -54,8 +55,8 @@ internal static class ProductionGaps
     // A limit without a request is fine, because Kubernetes then uses the limit as the request.
     private static bool RequestsLessMemoryThanItsLimit(JsonNode? spec)
     {
-        decimal? request = Quantities.AmountOf(spec.Text($"{SpecField.ResourcesRequests}.memory"));
-        decimal? limit = Quantities.AmountOf(spec.Text($"{SpecField.ResourcesLimits}.memory"));
+        decimal? request = QuantityText.Parse(spec.Text($"{SpecField.ResourcesRequests}.memory"));
+        decimal? limit = QuantityText.Parse(spec.Text($"{SpecField.ResourcesLimits}.memory"));
         return request < limit;
     }
 

@@ -8,6 +8,7 @@ using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
 using Kv.Plugin.Sites;
+using Kv.Primitives;
 
 namespace Kv.Plugin.Commands;
 
@@ -94,16 +95,16 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
         JsonNode container = ArchiverIn(archiver.At("spec"));
         if (cluster.Spec.At(SpecField.ArchiveResources) is not null || container.At("resources.limits") is null)
             return;
-        decimal? request = Quantities.AmountOf(container.Text("resources.requests.memory"));
+        decimal? request = QuantityText.Parse(container.Text("resources.requests.memory"));
         JsonNode[] ranges = (await run.Kubectl.FindAsync("limitranges")).Items("items");
         decimal? most = ranges.SelectMany(each => each.Items("spec.limits"))
             .SelectMany(each => new[]
             {
-                Quantities.AmountOf(each.Text("max.memory")),
-                Quantities.AmountOf(each.Text("maxLimitRequestRatio.memory")) * request,
+                QuantityText.Parse(each.Text("max.memory")),
+                QuantityText.Parse(each.Text("maxLimitRequestRatio.memory")) * request,
             })
             .Append(Math.Max(WantedBytes, _scratchBytes >> 20 << 20)).Min();
-        _memoryBytes = most <= Quantities.AmountOf(container.Text("resources.limits.memory")) ? null : (long?)most;
+        _memoryBytes = most <= QuantityText.Parse(container.Text("resources.limits.memory")) ? null : (long?)most;
     }
 
     /// <param name="key">The key for which the Job encrypts its output; null for plain output.</param>

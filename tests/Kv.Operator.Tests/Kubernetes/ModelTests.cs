@@ -3,6 +3,7 @@ using k8s.Models;
 using Kv.Kubernetes.Entities;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Tests.Programs;
+using Kv.Primitives;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Kubernetes;
@@ -103,7 +104,7 @@ public sealed class ModelTests
     [InlineData("9999999999999999999Ei")]
     public void An_invalid_quantity_keeps_its_text_but_has_no_value(string text)
     {
-        Assert.False(ExactQuantity.TryParse(text, out _));
+        Assert.Null(QuantityText.Parse(text));
         var read = KubernetesJson.Deserialize<ResourceQuantity>(JsonSerializer.Serialize(text));
         Assert.Equal(text, read.ToString());
         Assert.Equal(0, read.ToDecimal());

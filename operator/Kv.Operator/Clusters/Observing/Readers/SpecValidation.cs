@@ -4,6 +4,7 @@ using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Resources;
 using Kv.Operator.Resources.MemberPods;
+using Kv.Primitives;
 
 namespace Kv.Operator.Clusters.Observing.Readers;
 
@@ -45,7 +46,7 @@ internal static class SpecValidation
     {
         if (text is null)
             return null;
-        bool isAmount = ExactQuantity.TryParse(text, out decimal amount) && amount is >= 1 and <= long.MaxValue;
+        bool isAmount = QuantityText.Parse(text) is >= 1 and <= long.MaxValue;
         return isAmount ? null : $"{field} is '{text}', but must be a size such as 10Gi.";
     }
 
