@@ -46,6 +46,6 @@ public static partial class TimeText
         + @"([Zz]|UTC|GMT|(?<hours>[+-][0-9]{2})(:?(?<minutes>[0-9]{2}))?( [A-Z]{3,5})?)\z")]
     private static partial Regex Time();
 
-    [GeneratedRegex(@"\A((?<weeks>[0-9]{1,4})w)?((?<days>[0-9]{1,5})d)?")]
+    [GeneratedRegex(@"\A((?<weeks>[0-9]{1,6})w)?((?<days>[0-9]{1,6})d)?")]
     private static partial Regex Span();
 }

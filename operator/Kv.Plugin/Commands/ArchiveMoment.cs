@@ -65,7 +65,8 @@ internal sealed record ArchiveMoment(string? Time, long? Revision, string? Delet
     {
         if (TimeText.ParseTime(text) is { } time)
             return TextOf(time);
-        return TimeText.ParseSpan(text) is { Ticks: > 0 } age ? TextOf(DateTimeOffset.UtcNow - age) : null;
+        DateTimeOffset now = DateTimeOffset.UtcNow;
+        return TimeText.ParseSpan(text) is { Ticks: > 0 } age && age.Ticks <= now.Ticks ? TextOf(now - age) : null;
     }
 
     /// <summary>Builds the value of <c>spec.bootstrap.fromSnapshot.archive</c>. Unused fields are null, which is

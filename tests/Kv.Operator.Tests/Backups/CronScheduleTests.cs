@@ -127,6 +127,7 @@ public sealed class CronScheduleTests
     [InlineData("12h", 720)]
     [InlineData("30d", 43200)]
     [InlineData("4w", 40320)]
+    [InlineData("999999d", 1439998560)]
     [InlineData("0m", null)]
     [InlineData("m", null)]
     [InlineData("-1h", null)]
