@@ -4,7 +4,7 @@ using Kv.Kubernetes;
 using Kv.Operator.Access.Credentials;
 using Kv.Operator.Api;
 using Kv.Operator.Resources.MemberPods;
-using Org.BouncyCastle.Math.EC.Rfc7748;
+using Kv.Primitives;
 
 namespace Kv.Operator.Backups.Destinations;
 
@@ -16,8 +16,6 @@ namespace Kv.Operator.Backups.Destinations;
 internal sealed record BackupKeys(string Secret, IReadOnlyList<string>? Held)
 {
     private const int KeysMax = 256;
-
-    private static readonly string[] SkippedLines = ["#", "AGE-PLUGIN-", "AGE-SECRET-KEY-PQ-"];
 
     /// <summary>The message for the user if the Secret with the private keys fits none of the public keys (recipients)
     /// for which backups are encrypted.</summary>
@@ -38,14 +36,14 @@ internal sealed record BackupKeys(string Secret, IReadOnlyList<string>? Held)
     /// <returns>The public keys; none if any line is invalid, because a restore then rejects the whole file.</returns>
     public static string[] RecipientsOf(string identities)
     {
-        byte[]?[] keys =
-        [
-            .. identities.TrimStart('\uFEFF')
-                .Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-                .Where(line => !SkippedLines.Any(start => line.StartsWith(start, StringComparison.Ordinal)))
-                .Take(KeysMax).Select(line => Bech32.Decode(line, "age-secret-key-")),
-        ];
-        return keys.All(key => key?.Length == X25519.ScalarSize) ? [.. keys.Select(key => RecipientOf(key!))] : [];
+        try
+        {
+            return [.. AgeKeys.ParseIdentities(identities).Take(KeysMax).Select(AgeKeys.RecipientOf)];
+        }
+        catch (CommandFailedException)
+        {
+            return [];
+        }
     }
 
     /// <summary>Returns the public keys for which a snapshot is encrypted. The list is empty for an unencrypted
@@ -96,12 +94,4 @@ internal sealed record BackupKeys(string Secret, IReadOnlyList<string>? Held)
         $" Older backups need the private key of {key.Recipient} until " +
         (key.NeededUntil is { } time ? $"about {time:u}" : "they are deleted") +
         (key.Missing == true ? $", but the Secret {Secret} lacks it." : ".")) ?? []);
-
-    /// <summary>Returns the age public key (the recipient) that belongs to a private key (the identity).</summary>
-    private static string RecipientOf(byte[] identity)
-    {
-        byte[] key = new byte[X25519.PointSize];
-        X25519.GeneratePublicKey(identity, key);
-        return Bech32.Encode(key, "age");
-    }
 }
