@@ -7,8 +7,9 @@ namespace Kv.Client.Tls;
 
 /// <summary>Makes SslStream send a certificate file as it is written, as Go does. By itself, SslStream sends only one
 /// chain that the platform has built from the file. That chain lacks cross-signed CAs, which the other side may need.
-/// <para>.NET has no public way to choose the certificates, so this class sets a private field. If a new version of
-/// .NET renames the field, loading a certificate fails with a message, and so do the tests. Windows ignores the field.
+/// <para>.NET has no public way to choose the certificates, so this class sets a private field if the file differs from
+/// that chain. An ordinary file, which holds a certificate, its issuers and perhaps their root, loads even if a new
+/// version of .NET renames the field. Any other file then fails with a message. Windows ignores the field.
 /// </para></summary>
 public static class CertificateContexts
 {
@@ -16,6 +17,10 @@ public static class CertificateContexts
     private const int FileBytesMax = 64 * 1024;
 
     private const int StrongRsaBitsMin = 2048;
+
+    // The name must be a literal, so that the native compiler keeps the field's metadata.
+    private static FieldInfo? IssuersField => typeof(SslStreamCertificateContext)
+        .GetField("<IntermediateCertificates>k__BackingField", BindingFlags.Instance | BindingFlags.NonPublic);
 
     /// <summary>Creates the context for a PEM certificate file and its PEM key.</summary>
     /// <param name="furtherIssuers">PEM certificates that are sent only if the chain needs them.</param>
@@ -50,12 +55,19 @@ public static class CertificateContexts
     /// <summary>Sets the certificates that are sent after the leaf. The context must not have been used yet.</summary>
     public static void SetIssuers(SslStreamCertificateContext context, X509Certificate2[] issuers)
     {
-        // The name must be a literal, so that the native compiler keeps the field's metadata.
-        FieldInfo field = typeof(SslStreamCertificateContext)
-            .GetField("<IntermediateCertificates>k__BackingField", BindingFlags.Instance | BindingFlags.NonPublic)
-            ?? throw new NotSupportedException("this .NET version cannot send a certificate file as it is written");
-        field.SetValue(context, issuers.AsReadOnly());
+        if (SendsAlready(context, issuers))
+            return;
+
+        // The other side has the root anyway, so a file that only adds a root can do without the field.
+        if (IssuersField is { } field)
+            field.SetValue(context, issuers.AsReadOnly());
+        else if (!SendsAlready(context, issuers.Where(each => !new ParsedCertificate(each).IsSelfIssued)))
+            throw new NotSupportedException("this .NET version cannot send a certificate file as it is written");
     }
+
+    private static bool SendsAlready(SslStreamCertificateContext context, IEnumerable<X509Certificate2> issuers) =>
+        context.IntermediateCertificates.Select(each => each.Thumbprint)
+            .SequenceEqual(issuers.Select(each => each.Thumbprint));
 
     private static bool Contains(X509Certificate2[] certificates, X509Certificate2 wanted) =>
         Array.Exists(certificates, each => ParsedCertificate.AreSame(each, wanted));
