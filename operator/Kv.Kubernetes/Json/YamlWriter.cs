@@ -1,7 +1,9 @@
-using System.Text;
+using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using YamlDotNet.Core;
+using YamlDotNet.Core.Events;
 
 namespace Kv.Kubernetes.Json;
 
@@ -11,60 +13,34 @@ public static partial class YamlWriter
 {
     public static string Write(JsonNode node)
     {
-        var text = new StringBuilder();
-        Write(text, node, indent: 0, isInSequence: false);
+        using var text = new StringWriter(CultureInfo.InvariantCulture);
+        var emitter = new Emitter(text, EmitterSettings.Default.WithNewLine("\n"));
+        ParsingEvent[] events =
+            [new StreamStart(), new DocumentStart(), .. EventsOf(node), new DocumentEnd(isImplicit: true)];
+        Array.ForEach(events, emitter.Emit);
         return text.ToString();
     }
 
-    private static void Write(StringBuilder text, JsonNode? node, int indent, bool isInSequence)
+    private static ParsingEvent[] EventsOf(JsonNode? node) => node switch
     {
-        switch (node)
-        {
-            case JsonObject { Count: > 0 } members:
-                WriteMembers(text, members, indent, isInSequence);
-                break;
-            case JsonArray { Count: > 0 } items:
-                foreach (JsonNode? item in items)
-                {
-                    text.Append(' ', indent).Append("- ");
-                    Write(text, item, indent + 2, isInSequence: true);
-                }
-
-                break;
-            default:
-                text.Append(Scalar(node)).Append('\n');
-                break;
-        }
-    }
-
-    private static void WriteMembers(StringBuilder text, JsonObject members, int indent, bool isInSequence)
-    {
-        bool isFirst = true;
-        foreach ((string name, JsonNode? value) in members)
-        {
-            if (!isFirst || !isInSequence)
-                text.Append(' ', indent);
-            isFirst = false;
-            text.Append(Quoted(name)).Append(':');
-            bool isBlock = value is JsonObject { Count: > 0 } or JsonArray { Count: > 0 };
-            text.Append(isBlock ? '\n' : ' ');
-            int deeper = value is JsonArray ? indent : indent + 2;
-            Write(text, value, deeper, isInSequence: false);
-        }
-    }
-
-    private static string Scalar(JsonNode? node) => node switch
-    {
-        null => "null",
-        JsonObject => "{}",
-        JsonArray => "[]",
-        _ when node.GetValueKind() == JsonValueKind.String => Quoted(node.GetValue<string>()),
-        _ => node.ToJsonString(),
+        JsonObject members => [new MappingStart(), .. members.SelectMany(EventsOfMember), new MappingEnd()],
+        JsonArray items =>
+        [
+            new SequenceStart(AnchorName.Empty, TagName.Empty, isImplicit: true, SequenceStyle.Block),
+            .. items.SelectMany(EventsOf), new SequenceEnd(),
+        ],
+        _ when node?.GetValueKind() == JsonValueKind.String => [ScalarOf(node.GetValue<string>())],
+        _ => [new Scalar(node?.ToJsonString() ?? "null")],
     };
 
-    private static string Quoted(string text) => Plain().IsMatch(text) && !Ambiguous().IsMatch(text)
-        ? text
-        : JsonSerializer.Serialize(text, KubernetesJson.Options);
+    private static ParsingEvent[] EventsOfMember(KeyValuePair<string, JsonNode?> member) =>
+        [ScalarOf(member.Key), .. EventsOf(member.Value)];
+
+    private static Scalar ScalarOf(string text)
+    {
+        var style = Plain().IsMatch(text) && !Ambiguous().IsMatch(text) ? ScalarStyle.Plain : ScalarStyle.DoubleQuoted;
+        return new Scalar(AnchorName.Empty, TagName.Empty, text, style, isPlainImplicit: true, isQuotedImplicit: true);
+    }
 
     /// <summary>Matches the strings that need no quotes, because they start with a letter, a slash or an underscore and
     /// contain no YAML syntax.</summary>
