@@ -1,6 +1,6 @@
 using System.CommandLine;
+using System.Globalization;
 using System.Text.Json.Nodes;
-using System.Text.RegularExpressions;
 using Kv.Plugin.Clusters;
 using Kv.Plugin.Fields;
 using Kv.Plugin.Kube;
@@ -11,7 +11,7 @@ namespace Kv.Plugin.Commands;
 
 /// <summary>Runs <c>archive lost-writes</c> in a Job, on the archive of the cluster that a promotion has replaced.
 /// </summary>
-internal static partial class LostWritesCommand
+internal static class LostWritesCommand
 {
     private static readonly Option<int> Limit = ArchiveListing.CreateLimit(1000);
 
@@ -44,13 +44,20 @@ internal static partial class LostWritesCommand
         return listing.ExitCode;
     }
 
-    /// <summary>Replaces kv-node's flag --to-revision in the last column with the plugin's flag --to. The row keeps its
-    /// width.</summary>
-    private static string WithPluginFlags(string row) =>
-        RevisionFlag().Replace(row, flag => $"--to={flag.Groups[1].Value}".PadRight(flag.Length));
+    /// <summary>Fills a row's last column, which has kv-node's flags for the state before the change, with the plugin's
+    /// flags for that state. The row keeps its width.</summary>
+    private static string WithPluginFlags(string row)
+    {
+        string[] cells = row.Split('│');
+        if (cells is not [_, _, var timeline, var revision, .., var flags, _] ||
+            !long.TryParse(revision, CultureInfo.InvariantCulture, out long changed))
+        {
+            return row;
+        }
 
-    [GeneratedRegex(@"--to-revision=(\d+)(?= *│$)")]
-    private static partial Regex RevisionFlag();
+        cells[^2] = $"--timeline={timeline.Trim()} --to={changed - 1} ".PadLeft(flags.Length);
+        return string.Join('│', cells);
+    }
 
     private static bool IsOfTable(string line) => line is ['┌' or '│' or '├' or '└', ..];
 

@@ -188,7 +188,8 @@ public sealed class EarlierArchiveTests : IDisposable
     [Fact]
     public async Task The_lost_writes_have_flags_of_the_plugin()
     {
-        const string Row = "│ /--to-revision=1 │ --timeline=1 --to-revision=10 │";
+        const string Row =
+            "│ 2026-01-31T11:00:00Z │ 1 │ 11 │ - │ create │ │/--to-revision=1 │ 5 │ --timeline=1 --to-revision=10 │";
         Finish(1, Row);
 
         (_, string output, _) = await _kubectl.RunPluginAsync("lost-writes west");
