@@ -182,7 +182,7 @@ internal static class PromotionSteps
         {
             return new PlanSummary(result, "Nothing.", "The source. This is a drill, which leaves the source alone.")
             {
-                Warnings = [state.IsFollowing ? null : state.FollowingMessage, state.Reservations],
+                Warnings = [state.FollowingWarning, state.Reservations],
                 Next =
                 [
                     "This cluster stops following the source for good, so use a second standby for the drill.",
@@ -191,9 +191,9 @@ internal static class PromotionSteps
             };
         }
 
-        string aboutSource = state.IsFollowing
+        string? aboutSource = state.IsFollowing
             ? "The source may still be running: prefer a switchover."
-            : state.FollowingMessage;
+            : state.FollowingWarning;
         return new PlanSummary(
             result,
             "Later writes that the standby has not replayed will be lost, even acknowledged ones, and their locks " +

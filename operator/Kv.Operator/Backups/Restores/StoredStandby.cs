@@ -42,16 +42,12 @@ internal sealed record StoredStandby
     /// <summary>The sentence that tells the user whether the standby can be promoted; empty if there is none.</summary>
     public string PromotabilityMessage { get; private init; } = "";
 
-    /// <summary>The problems and warnings that a person should read before promoting the standby, without those that
-    /// <see cref="FollowingMessage"/> has too; empty if there are none.</summary>
-    public string Reservations
-    {
-        get
-        {
-            string own = PromotabilityMessage.Replace(PromotionSteps.CanBePromoted, "", StringComparison.Ordinal);
-            return FollowingMessage is "" ? own : own.Replace(FollowingMessage, "", StringComparison.Ordinal);
-        }
-    }
+    /// <summary>The problems and warnings that a person should read before promoting the standby; null if there are
+    /// none.</summary>
+    public string? Reservations { get; private init; }
+
+    /// <summary>Why the standby does not keep up; null if it does, or if <see cref="Reservations"/> says why.</summary>
+    public string? FollowingWarning { get; private init; }
 
     /// <summary>Reads from the conditions Following and Promotable whether a standby site keeps up with the log of the
     /// cluster at the other site, and whether it could replace that cluster.</summary>
@@ -59,6 +55,10 @@ internal sealed record StoredStandby
     {
         V1Condition? following = StoredConditions.Find(cluster.Status, PromotionSteps.Following);
         V1Condition? promotable = StoredConditions.Find(cluster.Status, PromotionSteps.Promotable);
+
+        // Both conditions report that another cluster has gone on from the standby's data, in the same words.
+        bool isRepeated = promotable?.Reason == following?.Reason &&
+            following?.Reason is Reasons.SourceRestored or Reasons.SourceRebuilt or Reasons.SourceReplaced;
         return new StoredStandby
         {
             IsFollowing = following?.Status == "True",
@@ -66,6 +66,8 @@ internal sealed record StoredStandby
             FollowingMessage = following?.Message ?? "",
             Promotability = PromotabilityOf(promotable),
             PromotabilityMessage = promotable?.Message ?? "",
+            Reservations = promotable?.Reason == Reasons.Prepared ? null : promotable?.Message,
+            FollowingWarning = following?.Status == "True" || isRepeated ? null : following?.Message,
         };
     }
 
