@@ -55,14 +55,30 @@ internal static class ConditionWait
     {
         if (await RunAsync(standby, FindProblem, PatienceFor) is { } unmet)
             return unmet;
-
-        // A Job tests whether the standby could write a notice into its source's archive. A failure only adds a
-        // warning, so Promotable is true before the Job has ended. Wait for the Job, so that the user sees that
-        // warning.
-        await standby.HappensWithinAsync(TimeSpan.FromMinutes(1), each =>
-            !each.Condition(ConditionTypes.Promotable).Text("message")
-                .Contains("A Job tries", StringComparison.Ordinal));
+        await ForNoticeTrialAsync(standby);
         return null;
+    }
+
+    /// <summary>Waits until the status has the result of the Job that tests whether the standby could write a notice
+    /// into its source's archive. A failure only adds a warning, so Promotable is true before that Job has ended, and
+    /// the user would miss the warning. The operator deletes the Job once it has passed.</summary>
+    private static async Task ForNoticeTrialAsync(ClusterChange standby)
+    {
+        JsonNode? before = (await standby.ReadAsync()).Condition(ConditionTypes.Promotable);
+        if (before.Text("reason") == Reasons.Prepared)
+            return;
+        JsonNode[] trials = Array.FindAll((await standby.Kubectl.FindAsync("jobs")).Items("items"), IsTrial);
+        if (trials.Length == 0)
+            return;
+
+        // If the Job has ended, the status either has its result already, or gets it at once.
+        bool hasEnded = trials.All(job => job.Items("status.conditions").Length > 0);
+        await standby.HappensWithinAsync(
+            hasEnded ? TimeSpan.FromSeconds(5) : TimeSpan.FromMinutes(1),
+            each => each.Condition(ConditionTypes.Promotable).Text("message") != before.Text("message"));
+
+        bool IsTrial(JsonNode job) => job.Name().Contains(Names.NoticeTrial, StringComparison.Ordinal) &&
+            job.Items("metadata.ownerReferences").Any(owner => owner.Text("name") == standby.Name);
     }
 
     private static JsonNode? FindProblem(ClusterView standby)

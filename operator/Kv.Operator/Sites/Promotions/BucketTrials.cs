@@ -1,5 +1,6 @@
 using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Operator.Api;
 using Kv.Operator.Backups.Archives;
 using Kv.Operator.Backups.Destinations;
 using Kv.Operator.Backups.Schedules;
@@ -73,12 +74,12 @@ internal sealed class BucketTrials(IKubernetesClient client, TimeProvider clock)
         if (record.HasPassed)
             return null;
 
-        V1Job job = SourceNotice.BuildTrial(layout, $"mrk-{record.Hash}", standby.Data.ClusterId);
+        V1Job job = SourceNotice.BuildTrial(layout, Names.NoticeTrial + record.Hash, standby.Data.ClusterId);
         FolderOutcome outcome = await _jobs.RunAsync(folder, job, token);
         if (outcome.Failure is { } failure)
             return $"The source's archive could not be marked: {failure.Message.TrimEnd('.')}. {Consequence}";
 
-        // The command "kubectl kv standby" waits while the status shows the following message.
+        // The plugin of release 10.6.0 recognizes this message by its first three words.
         if (outcome.Output is null)
         {
             return "A Job tries whether the source's archive can be marked, which lets a replaced source stop by " +
