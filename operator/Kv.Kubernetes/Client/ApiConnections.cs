@@ -73,9 +73,6 @@ internal sealed class ApiConnections(KubernetesClientConfiguration config) : IDi
         sockets.AllowAutoRedirect = false;
         sockets.UseCookies = false;
         sockets.ActivityHeadersPropagator = null;
-        if (config.Proxy is not null)
-            sockets.Proxy = new WebProxy(config.Proxy);
-
         sockets.SslOptions.CertificateChainPolicy = ChainPolicies.TrustingSystem();
 
         // We verify the server's certificate ourselves, because the check of KubernetesClient would also trust the

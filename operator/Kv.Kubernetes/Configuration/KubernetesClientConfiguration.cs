@@ -13,9 +13,6 @@ public sealed record KubernetesClientConfiguration
     /// <summary>The default namespace.</summary>
     public string Namespace { get; init; } = "default";
 
-    /// <summary>The kubeconfig context; null if the configuration is not from a kubeconfig.</summary>
-    public string? CurrentContext { get; init; }
-
     /// <summary>The CAs that verify the server's certificate. If this is null, the system's roots are used.</summary>
     public TrustRoots? Authorities { get; init; }
 
@@ -23,8 +20,6 @@ public sealed record KubernetesClientConfiguration
 
     /// <summary>The name expected in the server's certificate, if it differs from the host name.</summary>
     public string? TlsServerName { get; init; }
-
-    public Uri? Proxy { get; init; }
 
     internal RenewedCredential Credential { get; init; } = RenewedCredential.Anonymous;
 
@@ -49,9 +44,9 @@ public sealed record KubernetesClientConfiguration
     /// <exception cref="KubeConfigException">No usable configuration was found.</exception>
     public static KubernetesClientConfiguration BuildDefaultConfig()
     {
-        var paths = KubeConfigFiles.DefaultPaths();
+        string[] paths = KubeConfigReader.DefaultPaths();
         if (paths.Any(File.Exists))
-            return KubeConfigReader.Read(KubeConfigFiles.Load(paths), context: null, TimeProvider.System);
+            return KubeConfigReader.Read(paths, TimeProvider.System);
         if (IsInCluster())
             return InClusterConfig();
         throw new KubeConfigException(
@@ -77,19 +72,10 @@ public sealed record KubernetesClientConfiguration
             exception is k8s.Exceptions.KubeConfigException or CryptographicException or FormatException;
     }
 
-    /// <summary>Builds the configuration from a kubeconfig.</summary>
-    /// <param name="path">The file; null to use <c>KUBECONFIG</c>, or else the file in the home directory.</param>
-    /// <param name="currentContext">The context; null for the file's current context.</param>
+    /// <summary>Uses the current context of a kubeconfig.</summary>
     /// <exception cref="KubeConfigException">The file cannot be used.</exception>
-    public static KubernetesClientConfiguration BuildConfigFromConfigFile(
-        string? path = null,
-        string? currentContext = null)
-    {
-        var paths = path is null ? KubeConfigFiles.DefaultPaths() : [path];
-        if (paths.Count == 0)
-            throw new KubeConfigException("There is no kubeconfig: set KUBECONFIG or write ~/.kube/config.");
-        return KubeConfigReader.Read(KubeConfigFiles.Load(paths), currentContext, TimeProvider.System);
-    }
+    public static KubernetesClientConfiguration BuildConfigFromConfigFile(string path) =>
+        KubeConfigReader.Read([path], TimeProvider.System);
 
     internal static KubernetesClientConfiguration OfAccount(Settings settings, string folder, TimeProvider time) =>
         Of(settings) with

@@ -144,9 +144,8 @@ public sealed partial class HostTests : IAsyncLifetime
     {
         await File.WriteAllTextAsync(_folder["kubeconfig"], $$"""
             current-context: test
-            contexts: [{ name: test, context: { cluster: test, user: test, namespace: "n" } }]
+            contexts: [{ name: test, context: { cluster: test, namespace: "n" } }]
             clusters: [{ name: test, cluster: { server: "{{_server.Url}}" } }]
-            users: [{ name: test, user: {} }]
             """);
         var start = new ProcessStartInfo(
             OperatorRun.Program,

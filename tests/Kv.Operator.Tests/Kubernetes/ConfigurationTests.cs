@@ -1,5 +1,4 @@
 using System.Text;
-using System.Text.Json.Nodes;
 using Kv.Kubernetes.Configuration;
 using Kv.Testing;
 
@@ -41,7 +40,10 @@ public sealed class ConfigurationTests : IDisposable
     public async Task A_rejected_token_is_reloaded_at_once()
     {
         Write("token", "first");
-        var credential = Read(Simple("{tokenFile: token}")).Credential;
+        using var authority = new TestAuthority("cluster");
+        File.WriteAllBytes(PathOf("ca.crt"), authority.Pem);
+        var credential =
+            KubernetesClientConfiguration.OfAccount(new() { Host = "https://h" }, _folder.Path, _time).Credential;
         var identity = await credential.GetAsync(default);
         Write("token", "second");
 
@@ -50,29 +52,17 @@ public sealed class ConfigurationTests : IDisposable
         Assert.Equal("second", (await credential.GetAsync(default)).AccessToken);
     }
 
-    [Fact]
-    public async Task Only_the_first_document_is_read() =>
-        Assert.Equal("Bearer first", await HeaderAsync(Read(Simple("{token: first}") + "\n---\n")));
-
-    [Fact]
-    public async Task A_missing_token_file_is_reported()
-    {
-        var config = Read(Simple("{tokenFile: gone}"));
-
-        var refusal = await Assert.ThrowsAsync<KubeConfigException>(() => HeaderAsync(config));
-
-        Assert.Contains("gone cannot be read", refusal.Message, StringComparison.Ordinal);
-    }
-
     [Theory]
-    [InlineData("{}", "")]
-    [InlineData("null", "")]
-    [InlineData("{username: a}", "Basic YTo=")]
-    [InlineData("{username: a, password: b, token: t}", "Bearer t")]
-    [InlineData("{token: t, exec: {command: unused, env: null, args: null}}", "Bearer t")]
-    [InlineData("{unknown: &shared {token: t}, <<: *shared}", "Bearer t")]
-    public async Task A_user_may_have_few_or_many_credentials(string user, string header) =>
-        Assert.Equal(header, await HeaderAsync(Read(Simple(user))));
+    [InlineData("utf-8", "\n")]
+    [InlineData("utf-8", "\r\n")]
+    [InlineData("utf-16", " \r\n")]
+    public async Task A_kubeconfig_is_read_as_editors_save_it(string encoding, string lineEnd)
+    {
+        string text = $"{Simple("{token: t}")}\n\n".ReplaceLineEndings(lineEnd);
+        File.WriteAllText(PathOf("config"), text, Encoding.GetEncoding(encoding)); // with a byte order mark
+
+        Assert.Equal("Bearer t", await HeaderAsync(KubeConfigReader.Read([PathOf("config")], _time)));
+    }
 
     [Fact]
     public void Contexts_whose_names_differ_in_case_are_kept_apart()
@@ -84,55 +74,45 @@ public sealed class ConfigurationTests : IDisposable
              "clusters": [{"name": "c", "cluster": {"server": "http://lower"}},
                           {"name": "C", "cluster": {"server": "http://upper"}}]}
             """);
-        var lower = KubernetesClientConfiguration.BuildConfigFromConfigFile(PathOf("config"), "a");
 
-        Assert.Equal(("upper", "lower"), (upper.Host.Host, lower.Host.Host));
-    }
-
-    [Fact]
-    public async Task An_exec_plugin_that_hangs_times_out()
-    {
-        var header = HeaderAsync(Read(Simple(
-            "{exec: {apiVersion: client.authentication.k8s.io/v1, command: sleep, args: [60], env: [{name: A}]}}")));
-
-        _time.Advance(TimeSpan.FromMinutes(2));
-
-        var refusal = await Assert.ThrowsAsync<KubeConfigException>(() => header);
-        Assert.EndsWith("timed out after 120 s.", refusal.Message, StringComparison.Ordinal);
+        Assert.Equal("upper", upper.Host.Host);
     }
 
     [Fact]
     public async Task The_current_context_says_cluster_user_and_namespace()
     {
-        Write("secret.txt", "from-file");
         var config = Read(
             """
             current-context: dev
             contexts:
-            - {name: dev, context: {cluster: c, user: u, namespace: team}}
             - {name: bare, context: {cluster: c}}
+            - {name: dev, context: {cluster: c, user: u, namespace: team}}
             clusters:
             - name: c
-              cluster: {server: "https://10.1.2.3:6443/base", tls-server-name: kube, insecure-skip-tls-verify: true,
-                        proxy-url: "http://proxy:3128"}
+              cluster: {server: "https://10.1.2.3:6443/base", tls-server-name: kube, insecure-skip-tls-verify: true}
             users:
             - name: u
-              user: {token: ignored, tokenFile: secret.txt, as: jane, as-groups: [a, b], as-uid: "7",
-                     as-user-extra: {"x/y": [z]}}
+              user: {token: t, as: jane, as-groups: [a, b]}
             """);
 
         Assert.Equal("https://10.1.2.3:6443/base/", config.Host.ToString());
         Assert.Equal(("team", "kube", true), (config.Namespace, config.TlsServerName, config.SkipTlsVerify));
-        Assert.Equal("http://proxy:3128/", config.Proxy?.ToString());
-        Assert.Equal("Bearer from-file", await HeaderAsync(config));
+        Assert.Equal("Bearer t", await HeaderAsync(config));
         Assert.Equal(
-            [
-                ("Impersonate-User", "jane"), ("Impersonate-Uid", "7"), ("Impersonate-Group", "a"),
-                ("Impersonate-Group", "b"), ("Impersonate-Extra-x%2Fy", "z"),
-            ],
+            [("Impersonate-Group", "a"), ("Impersonate-Group", "b"), ("Impersonate-User", "jane")],
             config.Impersonation);
-        var bare = KubernetesClientConfiguration.BuildConfigFromConfigFile(PathOf("config"), "bare");
-        Assert.Equal(("default", ""), (bare.Namespace, await HeaderAsync(bare)));
+    }
+
+    [Fact]
+    public void The_CA_keeps_its_text_because_that_identifies_the_cluster()
+    {
+        using var authority = new TestAuthority("cluster");
+        byte[] pem = [.. "# A comment\n"u8, .. authority.Pem, .. "\n\n"u8];
+
+        var config = Read(Simple(
+            "{token: t}", $"{{server: 'https://h', certificate-authority-data: {Convert.ToBase64String(pem)}}}"));
+
+        Assert.Equal(pem, config.Authorities!.ReadPem());
     }
 
     [Fact]
@@ -145,25 +125,22 @@ public sealed class ConfigurationTests : IDisposable
     }
 
     [Fact]
-    public async Task The_first_kubeconfig_wins_and_paths_are_relative_to_their_own_file()
+    public async Task The_first_kubeconfig_wins_and_a_missing_or_empty_one_is_skipped()
     {
-        Directory.CreateDirectory(PathOf("other"));
+        Write("empty", "");
         Write("a", "current-context: x\ncontexts: [{name: x, context: {cluster: c, user: u}}]");
         Write(
-            "other/b",
+            "b",
             """
             current-context: y
             contexts: [{name: x, context: {cluster: wrong}}]
             clusters: [{name: c, cluster: {server: "http://h:1"}}]
-            users: [{name: u, user: {tokenFile: t}}]
+            users: [{name: u, user: {token: t}}]
             """);
-        Write("other/t", "beside-b");
 
-        var merged = KubeConfigFiles.Load([PathOf("missing"), PathOf("a"), PathOf("other/b")]);
-        var config = KubeConfigReader.Read(merged, context: null, _time);
+        var config = KubeConfigReader.Read([PathOf("missing"), PathOf("empty"), PathOf("a"), PathOf("b")], _time);
 
-        Assert.Equal(("x", "http://h:1/"), (config.CurrentContext, config.Host.ToString()));
-        Assert.Equal("Bearer beside-b", await HeaderAsync(config));
+        Assert.Equal(("http://h:1/", "Bearer t"), (config.Host.ToString(), await HeaderAsync(config)));
     }
 
     [Theory]
@@ -182,11 +159,11 @@ public sealed class ConfigurationTests : IDisposable
 
     [Theory]
     [InlineData("{auth-provider: {name: gcp}}", "Use an exec plugin")]
-    [InlineData("{client-certificate-data: aaaa}", "must have both")]
-    [InlineData("{exec: {apiVersion: client.authentication.k8s.io/v1alpha1, command: x}}", "v1alpha1")]
-    [InlineData("{exec: {apiVersion: client.authentication.k8s.io/v1}}", "no command")]
-    [InlineData(
-        "{exec: {apiVersion: client.authentication.k8s.io/v1, command: x, interactiveMode: Always}}", "terminal")]
+    [InlineData("{client-certificate-data: aaaa}", "u does not have appropriate auth credentials")]
+    [InlineData("{tokenFile: token}", "u does not have appropriate auth credentials")]
+    [InlineData("{client-certificate: gone.crt, client-key: gone.key}", "gone.crt")]
+    [InlineData("{exec: {apiVersion: client.authentication.k8s.io/v1}}", "must include a command")]
+    [InlineData("{exec: {apiVersion: client.authentication.k8s.io/v1, command: no-such-plugin}}", "no-such-plugin")]
     public void Unsupported_user_settings_are_reported(string user, string expected)
     {
         var refusal = Assert.Throws<KubeConfigException>(() => Read(Simple(user)));
@@ -195,54 +172,15 @@ public sealed class ConfigurationTests : IDisposable
     }
 
     [Theory]
-    [InlineData("{server: nowhere}", "https://host:port")]
-    [InlineData("{server: 'ftp://x'}", "https://host:port")]
-    [InlineData("{server: 'http://x', certificate-authority-data: '!'}", "base64")]
-    [InlineData("{server: 'http://x', certificate-authority-data: YWJj}", "no certificate")]
-    [InlineData("{server: 'http://x', certificate-authority: gone.crt}", "gone.crt")]
+    [InlineData("{server: nowhere}", "Bad server host URL `nowhere`")]
+    [InlineData("{server: 'https://x', certificate-authority-data: '!'}", "Base-64")]
+    [InlineData("{server: 'https://x', certificate-authority-data: YWJj}", "no certificate")]
+    [InlineData("{server: 'https://x', certificate-authority: gone.crt}", "gone.crt")]
     public void Invalid_cluster_settings_are_reported(string cluster, string expected)
     {
         var refusal = Assert.Throws<KubeConfigException>(() => Read(Simple("{token: t}", cluster)));
 
         Assert.Contains(expected, refusal.Message, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task An_exec_plugin_gets_cluster_info_and_its_token_is_cached_until_expiry()
-    {
-        using var authority = new TestAuthority("cluster");
-        string data = Convert.ToBase64String(authority.Pem);
-        Script(
-            "plugin",
-            """
-            n=$(cat runs 2>/dev/null || echo 0); echo $((n+1)) > runs
-            printf '%s' "$KUBERNETES_EXEC_INFO" > asked
-            echo '{"apiVersion":"client.authentication.k8s.io/v1","kind":"ExecCredential","status":'
-            echo '{"token":"'$1-$GREETING-$n'","expirationTimestamp":"1970-01-01T01:00:00Z"}}'
-            """);
-        var config = Read(Simple(
-            """
-            {exec: {apiVersion: client.authentication.k8s.io/v1, command: ./plugin, args: [arg],
-                    provideClusterInfo: true, interactiveMode: IfAvailable, env: [{name: GREETING, value: hello}]}}
-            """,
-            $$$"""
-            {server: "https://h:1", certificate-authority-data: "{{{data}}}",
-             extensions: [{name: client.authentication.k8s.io/exec, extension: {audience: x, port: 443}}]}
-            """));
-
-        Assert.Equal("Bearer arg-hello-0", await HeaderAsync(config));
-        _time.Advance(TimeSpan.FromMinutes(59));
-        Assert.Equal("Bearer arg-hello-0", await HeaderAsync(config));
-        _time.Advance(TimeSpan.FromSeconds(31)); // refreshed before it expires
-        Assert.Equal("Bearer arg-hello-1", await HeaderAsync(config));
-
-        var asked = JsonNode.Parse(File.ReadAllText(PathOf("asked")))!;
-        Assert.Equal("ExecCredential", (string?)asked["kind"]);
-        Assert.False((bool?)asked["spec"]?["interactive"]);
-        var cluster = asked["spec"]!["cluster"]!;
-        Assert.Equal("https://h:1", (string?)cluster["server"]);
-        Assert.Equal(data, (string?)cluster["certificate-authority-data"]);
-        Assert.Equal("""{"audience":"x","port":443}""", cluster["config"]?.ToJsonString());
     }
 
     [Fact]
@@ -255,7 +193,9 @@ public sealed class ConfigurationTests : IDisposable
             echo '{"apiVersion":"client.authentication.k8s.io/v1beta1","kind":"ExecCredential",'
             echo '"status":{"token":"'$n'"}}'
             """);
-        var config = Read(Simple("{exec: {apiVersion: client.authentication.k8s.io/v1beta1, command: ./plugin}}"));
+        const string Version = "client.authentication.k8s.io/v1beta1";
+        var config = Read(Simple(
+            $"{{exec: {{apiVersion: {Version}, command: '{PathOf("plugin")}', env: null}}}}"));
 
         var first = await config.Credential.GetAsync(default);
         _time.Advance(TimeSpan.FromDays(300));
@@ -266,35 +206,6 @@ public sealed class ConfigurationTests : IDisposable
         Assert.Equal("Bearer 1", await HeaderAsync(config));
         config.Credential.Reject(first);
         Assert.Equal("Bearer 1", await HeaderAsync(config));
-    }
-
-    [Theory]
-    [InlineData("echo no luck >&2; exit 3", "exited with code 3: no luck")]
-    [InlineData("echo hello", "is invalid")]
-    [InlineData("""echo '{"apiVersion":"v1","kind":"ExecCredential"}'""", "an ExecCredential with")]
-    [InlineData(
-        """echo '{"apiVersion":"client.authentication.k8s.io/v1","kind":"ExecCredential","status":{}}'""",
-        "neither a token nor a certificate")]
-    public async Task A_failing_exec_plugin_is_reported(string script, string expected)
-    {
-        Script("plugin", script);
-        var config = Read(Simple("{exec: {apiVersion: client.authentication.k8s.io/v1, command: ./plugin}}"));
-
-        var refusal = await Assert.ThrowsAsync<KubeConfigException>(() => HeaderAsync(config));
-
-        Assert.Contains(expected, refusal.Message, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task A_missing_exec_plugin_is_reported_with_its_install_hint()
-    {
-        var config = Read(Simple(
-            "{exec: {apiVersion: client.authentication.k8s.io/v1, command: no-such-plugin, installHint: Get it.}}"));
-
-        var refusal = await Assert.ThrowsAsync<KubeConfigException>(() => HeaderAsync(config));
-
-        Assert.Contains("no-such-plugin", refusal.Message, StringComparison.Ordinal);
-        Assert.EndsWith("Get it.", refusal.Message, StringComparison.Ordinal);
     }
 
     internal static string Simple(string user, string cluster = "{server: 'http://h:1'}") =>
@@ -320,7 +231,7 @@ public sealed class ConfigurationTests : IDisposable
     private KubernetesClientConfiguration Read(string text)
     {
         Write("config", text);
-        return KubeConfigReader.Read(KubeConfigFiles.Load([PathOf("config")]), context: null, _time);
+        return KubeConfigReader.Read([PathOf("config")], _time);
     }
 
     private string PathOf(string name) => Path.Combine(_folder.Path, name);

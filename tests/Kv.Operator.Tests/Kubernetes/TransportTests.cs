@@ -15,24 +15,20 @@ public sealed class TransportTests
     private const string Pod = "/api/v1/namespaces/n/pods/a";
 
     [Fact]
-    public async Task A_request_follows_the_proxy_path_and_user_of_the_kubeconfig()
+    public async Task A_request_follows_the_path_and_user_of_the_kubeconfig()
     {
-        await using var server = await FakeApiServer.StartAsync();
-        await using var proxy = await ClientFixture.StartAsync();
-        proxy.Server.On($"GET /base{Pod}", Answers.Json(Answers.Pod("a", "1")));
+        await using var fixture = await ClientFixture.StartAsync();
+        fixture.Server.On($"GET /base{Pod}", Answers.Json(Answers.Pod("a", "1")));
         using var folder = new TempDirectory();
         File.WriteAllText(folder["config"], ConfigurationTests.Simple(
-            "{username: a, password: b, as: jane}",
-            $"{{server: '{server.Url}base', proxy-url: '{proxy.Server.Url}'}}"));
+            "{username: a, password: b, as: jane}", $"{{server: '{fixture.Server.Url}base'}}"));
         using var client = new KubernetesApiClient(
-            KubernetesClientConfiguration.BuildConfigFromConfigFile(folder["config"]), proxy.Metrics);
+            KubernetesClientConfiguration.BuildConfigFromConfigFile(folder["config"]), fixture.Metrics);
 
         Assert.NotNull(await client.GetAsync<V1Pod>("a", "n"));
 
-        string[] headers = ["Host", "Authorization", "Impersonate-User", "User-Agent"];
-        Assert.Equal(
-            [server.Url.Authority, "Basic YTpi", "jane", "kv-operator"],
-            headers.Select(proxy.Server.Requests.Single().Header));
+        string[] headers = ["Authorization", "Impersonate-User", "User-Agent"];
+        Assert.Equal(["Basic YTpi", "jane", "kv-operator"], headers.Select(fixture.Server.Requests.Single().Header));
     }
 
     [Fact]
