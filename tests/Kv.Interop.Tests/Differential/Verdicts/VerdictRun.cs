@@ -16,6 +16,7 @@ internal sealed class VerdictRun : IAsyncDisposable
 {
     private const string KvNode = "m1";
     private const string Etcd = "m2";
+    private const string LastUser = "zzz";
     private const int ShownStepsMax = 15;
 
     private static readonly RangeRequest AllKeys = new() { Key = KeySpace.Unbounded, RangeEnd = KeySpace.Unbounded };
@@ -69,8 +70,12 @@ internal sealed class VerdictRun : IAsyncDisposable
     private static bool IsRead(IMessage request) => request
         is RangeRequest or AuthUserGetRequest or AuthRoleGetRequest or AuthUserListRequest or AuthRoleListRequest;
 
+    private static bool WritesUsers(IMessage request) => request is AuthUserAddRequest or AuthRoleDeleteRequest
+        or AuthUserChangePasswordRequest or AuthUserGrantRoleRequest or AuthUserRevokeRoleRequest;
+
     private async Task EnableAuthAsync()
     {
+        await MustAsync(new AuthUserAddRequest { Name = LastUser, Password = Password });
         foreach (string role in RoleNames)
             await MustAsync(new AuthRoleAddRequest { Name = role });
         foreach ((string user, string role) in UserNames.Zip(RoleNames).Append((Root, Root)))
@@ -109,6 +114,8 @@ internal sealed class VerdictRun : IAsyncDisposable
         string member = step.IsForKvNodeOnly || _random.OneIn(2) ? KvNode : Etcd;
         Answer answer = await SendAsync(member, step);
         Note(member, step, answer);
+        if (answer.Succeeded && WritesUsers(step.Request))
+            await WriteLastUserAsync();
         if (answer.Code == StatusCode.Unauthenticated && _random.OneIn(4))
             Array.ForEach(_auth.Renew(step.User), _planned.Enqueue);
         if (!step.IsForKvNodeOnly && (!answer.Succeeded || IsRead(step.Request)))
@@ -128,6 +135,11 @@ internal sealed class VerdictRun : IAsyncDisposable
         if (step.Request is AuthUserGrantRoleRequest granted)
             await MustAgreeAsync(new AuthUserGetRequest { Name = granted.User });
     }
+
+    // If a user's name sorts after all that etcd 3.5 has written since its last commit, it can read an old version of
+    // that user from beyond the end of its buffer. A write of the last name leaves no such user.
+    private Task WriteLastUserAsync() =>
+        MustAsync(new AuthUserChangePasswordRequest { Name = LastUser, HashedPassword = "aGFzaA==" }, Root);
 
     private async Task RepeatAtOtherMemberAsync(string first, VerdictStep step, Answer answer)
     {
@@ -167,9 +179,9 @@ internal sealed class VerdictRun : IAsyncDisposable
             Assert.Fail($"The members differ on {step}\n{first}\n{second}\nafter\n{string.Join('\n', _shown)}");
     }
 
-    private async Task MustAsync(IMessage request)
+    private async Task MustAsync(IMessage request, string user = "")
     {
-        Answer answer = await SendAsync(Etcd, new VerdictStep("", request));
+        Answer answer = await SendAsync(Etcd, new VerdictStep(user, request));
         Assert.True(answer.Succeeded, $"{request}: {answer}");
     }
 
