@@ -75,6 +75,10 @@ public sealed class RetentionTests
             Retention.Expired(copies, new() { KeepLast = keepLast }, Now).Select(each => each.Name()));
     }
 
+    [Fact]
+    public void The_longest_time_that_the_CRD_allows_keeps_every_snapshot() =>
+        Assert.Empty(Retention.Expired([Made(0, "Done", 0), Made(1, "Done", 1)], new() { KeepFor = "999999w" }, Now));
+
     private static V1KvSnapshot Any(Random random, int index)
     {
         string phase = new[] { "Done", "Done", "Failed", "Running", "Pending" }[random.Next(5)];

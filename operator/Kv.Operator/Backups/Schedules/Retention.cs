@@ -33,7 +33,7 @@ public static class Retention
         if (retention is null or { KeepLast: null, KeepFor: null })
             return [.. failed];
 
-        DateTime? oldest = DurationText.Parse(retention.KeepFor) is { } span ? (now - span).UtcDateTime : null;
+        TimeSpan? keepFor = DurationText.Parse(retention.KeepFor);
         int keepLast = Math.Max(1, retention.KeepLast ?? 1);
         V1KvSnapshot? lastKept = Counted(finished).ElementAtOrDefault(keepLast - 1);
         IEnumerable<V1KvSnapshot> aged = OlderThan(lastKept).Where(SnapshotReport.IsWhole);
@@ -47,7 +47,7 @@ public static class Retention
 
         IEnumerable<V1KvSnapshot> OlderThan(V1KvSnapshot? last) => finished.SkipWhile(each => each != last).Skip(1);
         bool IsKeptByTime(V1KvSnapshot each) =>
-            SnapshotReport.TimeOf(each) >= oldest || each.Status.LockedUntil >= now.UtcDateTime;
+            now.UtcDateTime - SnapshotReport.TimeOf(each) <= keepFor || each.Status.LockedUntil >= now.UtcDateTime;
     }
 
     /// <summary>Predicts when a successful snapshot will expire, on the assumption that the coming runs succeed.
