@@ -94,6 +94,18 @@ public sealed class ToolPodTests
 
     internal static V1Pod Build(string tool) => (Builders.GetValueOrDefault(tool) ?? OfflineBuilders[tool])(Layout());
 
+    [Theory]
+    [InlineData("kv-node:10.4.0", false)]
+    [InlineData("kv-node:10.6.0", true)]
+    public void A_check_runs_the_clusters_image_only_if_that_is_supported(string image, bool isUsed)
+    {
+        V1KvCluster cluster = Layout().Cluster;
+        cluster.Spec.Image = image;
+        var layout = new ClusterLayout(cluster, new OperatorDefaults());
+
+        Assert.Equal(isUsed ? image : layout.Images.Default, Builders["check"](layout).Spec.Containers[0].Image);
+    }
+
     private static V1Pod UndoPod(ClusterLayout layout)
     {
         JsonNode archiver = KubernetesJson.SerializeToNode(ArchiverPod.Build(layout));

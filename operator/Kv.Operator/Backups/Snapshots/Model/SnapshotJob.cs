@@ -127,8 +127,16 @@ public static class SnapshotJob
         V1Job job = BuildJob(snapshot, layout, storage, SnapshotNames.CheckJobOf(snapshot));
         AllowForData(job, snapshot);
         job.Spec.TtlSecondsAfterFinished = TakenTtlSeconds;
-        job.Spec.Template.Spec.Containers[0].Args =
-            ["snapshot", "verify", $"--at={storage.Url}", .. SharedFlags(snapshot, storage)];
+        V1Container container = job.Spec.Template.Spec.Containers[0];
+        container.Args = ["snapshot", "verify", $"--at={storage.Url}", .. SharedFlags(snapshot, storage)];
+
+        // A restored cluster can name an image that lacks this command, and a failed check is final.
+        if (Releases.IsRetired(container.Image!))
+        {
+            container.Image = layout.Images.Default;
+            container.ImagePullPolicy = layout.PullPolicyOf(container.Image);
+        }
+
         return job;
     }
 
