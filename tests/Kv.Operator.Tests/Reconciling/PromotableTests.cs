@@ -163,6 +163,10 @@ public sealed class PromotableTests
 
         Assert.Equal("WithWarnings", SitePair.ReasonOf(pair.Standby, Promotable));
         Assert.False(pair.Source.Archive!.IsReplaced);
+
+        await pair.AskAsync(PromotionMode.Forced, confirms: false);
+        Assert.Contains(warning, pair.Restore.Status.Plan!.Summary!, Ordinal);
+        Assert.DoesNotContain("can be promoted", pair.Restore.Status.Plan.Summary!, Ordinal);
     }
 
     private static void AddUser(Harness world, string name) => world.Api.Add(new V1KvUser

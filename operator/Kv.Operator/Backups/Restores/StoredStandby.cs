@@ -66,7 +66,9 @@ internal sealed record StoredStandby
             FollowingMessage = following?.Message ?? "",
             Promotability = PromotabilityOf(promotable),
             PromotabilityMessage = promotable?.Message ?? "",
-            Reservations = promotable?.Reason == Reasons.Prepared ? null : promotable?.Message,
+            Reservations = promotable?.Reason == Reasons.Prepared
+                ? null
+                : promotable?.Message?.Replace($"{PromotionSteps.CanBePromoted} ", "", StringComparison.Ordinal),
             FollowingWarning = following?.Status == "True" || isRepeated ? null : following?.Message,
         };
     }

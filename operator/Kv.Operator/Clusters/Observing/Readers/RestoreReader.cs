@@ -33,7 +33,9 @@ internal static class RestoreReader
     {
         if (restore.DeletionTimestamp() is not null || restore.Spec.CallOff == true)
             return false;
-        bool hasBegun = layout.Cluster.Status?.Recovery?.RestoreUid == restore.Uid();
+        KvClusterStatus? status = layout.Cluster.Status;
+        bool hasBegun =
+            status?.Recovery?.RestoreUid == restore.Uid() || status?.LastRecovery?.RestoreUid == restore.Uid();
         return hasBegun || !RetiredAnnotation.IsOn(restore);
     }
 
