@@ -66,9 +66,7 @@ internal sealed record StoredStandby
             FollowingMessage = following?.Message ?? "",
             Promotability = PromotabilityOf(promotable),
             PromotabilityMessage = promotable?.Message ?? "",
-            Reservations = promotable?.Reason == Reasons.Prepared
-                ? null
-                : promotable?.Message?.Replace($"{PromotionSteps.CanBePromoted} ", "", StringComparison.Ordinal),
+            Reservations = ReservationsOf(promotable),
             FollowingWarning = following?.Status == "True" || isRepeated ? null : following?.Message,
         };
     }
@@ -81,4 +79,8 @@ internal sealed record StoredStandby
         { Reason: PromotionSteps.MemberUntried or PromotionSteps.ArchiveUntried } => Promotability.AwaitsTrials,
         _ => Promotability.NotReady,
     };
+
+    private static string? ReservationsOf(V1Condition? promotable) => promotable?.Reason == Reasons.Prepared
+        ? null
+        : promotable?.Message?.Replace($"{PromotionSteps.CanBePromoted} ", "", StringComparison.Ordinal);
 }
