@@ -116,6 +116,7 @@ internal static class CommandTable
         ("tests/run.sh", Verification.Not("it runs this very test")),
         ("tests/Kv.Simulation.Tests/mutations.sh", Verification.Not("it is a phase of tests/run.sh")),
         ("KV_ETCD", Verification.Not(Benchmark)),
+        ("KV_NODE", Verification.Not(Benchmark)),
         ("kv-node --name", Verification.Not("it runs until it is stopped; ClusterTests starts three members")),
         ("kv-node archive", Verification.Test(
             "Kv.Interop.Tests/Archives/ArchiveCommandTests.cs",
