@@ -33,7 +33,8 @@ public sealed partial class HostTests : IAsyncLifetime
     private static readonly string[] OtherLists =
     [
         "/apis/kvoperator.io/v1/kvsnapshots", "/api/v1/pods", "/api/v1/persistentvolumeclaims", "/api/v1/services",
-        "/apis/policy/v1/poddisruptionbudgets", "/apis/batch/v1/jobs",
+        "/apis/policy/v1/poddisruptionbudgets", "/apis/batch/v1/jobs", "/apis/kvoperator.io/v1/kvusers",
+        "/apis/kvoperator.io/v1/kvrestores",
     ];
 
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(2);
