@@ -21,22 +21,6 @@ public static class MergePatches
         return new V1Patch(patch, V1Patch.PatchType.MergePatch);
     }
 
-    /// <summary>Changes <paramref name="target"/> as the API server would, and returns it.</summary>
-    public static JsonObject Apply(JsonObject target, JsonObject patch)
-    {
-        foreach ((string name, JsonNode? change) in patch)
-        {
-            if (change is null)
-                target.Remove(name);
-            else if (change is JsonObject inner && target[name] is JsonObject before)
-                Apply(before, inner);
-            else
-                target[name] = change is JsonObject added ? Apply([], added) : change.DeepClone();
-        }
-
-        return target;
-    }
-
     private static JsonObject Difference(JsonObject before, JsonObject after)
     {
         var patch = new JsonObject();

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Kv.Kubernetes.Json;
+using Kv.Sandbox.ApiServer.Patches;
 using Microsoft.AspNetCore.Http;
 
 namespace Kv.Operator.Tests.Kubernetes;
@@ -58,7 +58,7 @@ internal sealed class LeaseServer
         server.On($"POST {Path}", context => AnswerAsync(context, (body, lease) => lease is null ? body : null));
         server.On($"PATCH {Path}/{name}", context => AnswerAsync(context, (body, lease) =>
             (string?)body!["metadata"]?["resourceVersion"] == (string?)lease?["metadata"]?["resourceVersion"]
-                ? MergePatches.Apply(lease!.DeepClone().AsObject(), body.AsObject())
+                ? JsonMerge.Apply(lease!.DeepClone().AsObject(), body.AsObject())
                 : null));
     }
 

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Kv.Kubernetes.Json;
 using Kv.Sandbox.ApiServer.Patches;
 using Kv.Sandbox.ApiServer.Requests;
 using Kv.Sandbox.ApiServer.Responses;
@@ -42,7 +41,7 @@ internal sealed class ObjectPatcher(ObjectWriter writer, Func<ApiCall, Task> req
                 return value => JsonPatch.Apply(value, operations);
             case "application/merge-patch+json":
                 JsonObject merge = ApiCall.ParseObject(body);
-                return value => MergePatches.Apply(value, merge);
+                return value => JsonMerge.Apply(value, merge);
             case "application/strategic-merge-patch+json" when type.Schema is null:
                 JsonObject strategic = ApiCall.ParseObject(body);
                 return value => StrategicPatch.Apply(value, strategic, Shape.Of(type));

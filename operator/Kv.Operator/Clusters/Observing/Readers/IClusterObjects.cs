@@ -25,8 +25,8 @@ public interface IClusterObjects
     /// <summary>Whether the operator's PodDisruptionBudget with this name is known to be missing.</summary>
     bool IsBudgetGone(string @namespace, string name);
 
-    /// <summary>Returns the cached Service or PodDisruptionBudget with the name of the given object, of which only the
-    /// metadata is known. Returns null if no cache has it.</summary>
+    /// <summary>Returns the cached Service or PodDisruptionBudget with the name of the given object, or null if no
+    /// cache has it. The result has only metadata.</summary>
     k8s.IKubernetesObject<V1ObjectMeta>? FindCached(k8s.IKubernetesObject<V1ObjectMeta> desired);
 
     /// <summary>Whether a storage class allows volume expansion. The result is null if the class does not exist, or if
