@@ -62,11 +62,24 @@ public static class FollowUps
         return new Scope(isOwner: true);
     }
 
+    /// <summary>Gathers any number of follow-ups until the scope ends, and then hands them to the thread pool as one
+    /// <see cref="FollowUpCrowd"/>.</summary>
+    public static CrowdScope Gather()
+    {
+        Steps steps = _steps ??= new Steps();
+        if (steps.IsGathering)
+            return default;
+        steps.IsGathering = true;
+        return new CrowdScope(isOwner: true);
+    }
+
     public static void Add(IFollowUp work)
     {
-        if (_steps is { IsOpen: true } steps && steps.TryAdd(work))
-            return;
-        work.HandOver();
+        Steps? steps = _steps;
+        if (steps is { IsGathering: true })
+            steps.Gathered.Add(work);
+        else if (steps is not { IsOpen: true } || !steps.TryAdd(work))
+            work.HandOver();
     }
 
     /// <summary>Hands over what has been collected. Call it before work that may be slow.</summary>
@@ -74,6 +87,22 @@ public static class FollowUps
     {
         while (_steps is { IsRunning: false } steps && steps.TryTake() is { } work)
             work.HandOver();
+    }
+
+    /// <summary>Runs all of the work on a thread of the pool, and only then the follow-ups that it has added, each
+    /// once. An exception ends the process, as it does in any work of the pool.</summary>
+    internal static void RunTogether(ReadOnlySpan<IFollowUp> work)
+    {
+        Steps steps = _steps ??= new Steps();
+        steps.IsOpen = steps.IsRunning = steps.IsGathering = true;
+        foreach (IFollowUp each in work)
+            each.RunHere();
+        steps.IsGathering = false;
+
+        foreach (IFollowUp caused in steps.Gathered)
+            Add(caused);
+        steps.Gathered.Clear();
+        Run(steps);
     }
 
     private static void Run(Steps steps)
@@ -108,6 +137,21 @@ public static class FollowUps
         }
     }
 
+    /// <summary>The end of the outermost scope hands the gathered follow-ups over.</summary>
+    public readonly ref struct CrowdScope(bool isOwner)
+    {
+        public void Dispose()
+        {
+            if (!isOwner)
+                return;
+            Steps steps = _steps!;
+            steps.IsGathering = false;
+            if (steps.Gathered.Count > 0)
+                new FollowUpCrowd([.. steps.Gathered]).HandOver();
+            steps.Gathered.Clear();
+        }
+    }
+
     private sealed class Steps
     {
         private readonly IFollowUp?[] _work = new IFollowUp?[StepsMax];
@@ -117,6 +161,10 @@ public static class FollowUps
         public bool IsOpen { get; set; }
 
         public bool IsRunning { get; set; }
+
+        public bool IsGathering { get; set; }
+
+        public HashSet<IFollowUp> Gathered => field ??= new(ReferenceEqualityComparer.Instance);
 
         public bool IsFull => _count == StepsMax;
 

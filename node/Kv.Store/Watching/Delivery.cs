@@ -47,14 +47,30 @@ internal sealed class Delivery(WatchCounters counters)
 
     public void WakeConsumers()
     {
-        bool sendsHere = !_isBulky && _toWake.Count is > 0 and <= SentStreamsMax;
-        using FollowUps.Scope followUps = sendsHere ? FollowUps.Collect() : default;
+        if (_isBulky || _toWake.Count == 0)
+        {
+            WakeEach();
+            FollowUps.HandOver(); // the apply thread has a scope of its own
+        }
+        else if (_toWake.Count <= SentStreamsMax)
+        {
+            using (FollowUps.Collect())
+                WakeEach();
+        }
+        else
+        {
+            using (FollowUps.Gather())
+                WakeEach();
+        }
+
+        _isBulky = false;
+    }
+
+    private void WakeEach()
+    {
         foreach (WatchStream stream in _toWake)
             stream.Wake();
-        if (!sendsHere)
-            FollowUps.HandOver(); // the apply thread has a scope of its own
         _toWake.Clear();
-        _isBulky = false;
     }
 
     private void DeliverFrom(Watcher watcher, ReadOnlySpan<PendingEvent> events, long through)

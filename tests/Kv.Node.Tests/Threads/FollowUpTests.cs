@@ -75,6 +75,51 @@ public sealed class FollowUpTests : IDisposable
     }
 
     [Fact]
+    public async Task A_crowd_runs_on_the_pool_and_what_it_causes_runs_once_afterwards()
+    {
+        var sent = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var connection = new Work(this, "connection", () => sent.SetResult(Thread.CurrentThread.IsThreadPoolThread));
+        var stream = () => new Work(this, "stream", () => FollowUps.Add(connection));
+
+        Start(() =>
+        {
+            using FollowUps.Scope ownWork = FollowUps.Collect();
+            using FollowUps.CrowdScope crowd = FollowUps.Gather();
+            using (FollowUps.Gather())
+                FollowUps.Add(stream());
+            for (int count = 1; count < FollowUpCrowd.ShareMax; count++)
+                FollowUps.Add(stream());
+        });
+
+        Assert.True(await sent.Task.WaitAsync(Eventually.Deadline));
+        Assert.Equal([.. Enumerable.Repeat("ran stream", FollowUpCrowd.ShareMax), "ran connection"], _done);
+    }
+
+    [Theory]
+    [InlineData(FollowUpCrowd.ShareMax + 1)]
+    [InlineData(10 * FollowUpCrowd.ShareMax)]
+    public async Task Each_consumer_of_a_large_crowd_wakes_and_can_wake_another(int count)
+    {
+        (WakeSignal First, WakeSignal Second)[] pairs = [.. Enumerable.Range(0, count).Select(_ => (New(), New()))];
+        Task[] consumers = [.. pairs.SelectMany(pair => new[] { PassOnAsync(pair), pair.Second.WaitAsync().AsTask() })];
+
+        using (FollowUps.Gather())
+            Array.ForEach(pairs, pair => pair.First.Set());
+
+        await Task.WhenAll(consumers).WaitAsync(Eventually.Deadline);
+
+        static WakeSignal New() => new();
+
+        static async Task PassOnAsync((WakeSignal First, WakeSignal Second) pair)
+        {
+            await pair.First.WaitAsync().ConfigureAwait(false);
+            Assert.Throws<InvariantViolationException>(FollowUps.RequireMayBlock);
+            using (FollowUps.Gather())
+                pair.Second.Set();
+        }
+    }
+
+    [Fact]
     public async Task A_woken_consumer_leaves_the_borrowed_thread_if_it_has_more_to_do()
     {
         var signal = new WakeSignal();
