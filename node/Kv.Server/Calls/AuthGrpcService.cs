@@ -41,15 +41,16 @@ internal sealed class AuthGrpcService(
         return new AuthDisableResponse { Header = await LogAsync(logged, context) };
     }
 
-    public override Task<AuthStatusResponse> AuthStatus(AuthStatusRequest request, ServerCallContext context)
+    public override async Task<AuthStatusResponse> AuthStatus(AuthStatusRequest request, ServerCallContext context)
     {
+        await reads.ConfirmAsync();
         authorizer.RefuseInvalidToken(context); // no token is required
-        return Task.FromResult(new AuthStatusResponse
+        return new AuthStatusResponse
         {
             Header = headers.Now(),
             Enabled = auth.IsEnabled,
             AuthRevision = auth.Revision,
-        });
+        };
     }
 
     public override async Task<AuthenticateResponse> Authenticate(

@@ -178,9 +178,22 @@ public sealed class UserCallTests
             server.Time.Advance(TimeSpan.FromMinutes(pauseMinutes));
         }
 
-        Exception? refusal =
-            await Record.ExceptionAsync(async () => await server.Users.AuthStatusAsync(new(), CallServer.As("u")));
-        Assert.Equal(isTokenAlive, refusal is null);
+        Task status = server.Users.AuthStatusAsync(new(), CallServer.As("u")).ResponseAsync;
+        (await server.NextRoundAsync()).Finish(ReadOutcome.Confirmed);
+        Assert.Equal(isTokenAlive, await Record.ExceptionAsync(() => status) is null);
+    }
+
+    [Fact]
+    public async Task The_status_of_authentication_includes_a_change_that_another_member_has_acknowledged()
+    {
+        await using CallServer server = await StartAsync();
+        Task<AuthStatusResponse> status = server.Users.AuthStatusAsync(new()).ResponseAsync;
+        ReadBatch round = await server.NextRoundAsync();
+
+        server.Must(new() { AuthDisable = new() }, "root");
+        round.Finish(ReadOutcome.Confirmed);
+
+        Assert.False((await status.WaitAsync(Eventually.Deadline)).Enabled);
     }
 
     [Fact]
