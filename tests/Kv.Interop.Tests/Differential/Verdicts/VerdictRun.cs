@@ -10,7 +10,7 @@ using static Kv.Interop.Tests.Differential.AuthRequests;
 namespace Kv.Interop.Tests.Differential;
 
 /// <summary>Sends random requests to a cluster of one kv-node and one etcd, so that both apply the same log. A request
-/// that has changed nothing is repeated at the other member, which must give the same answer. After any request, both
+/// that has changed nothing is repeated at the other member, which must give the same answer. After any write, both
 /// members must have the same state.</summary>
 internal sealed class VerdictRun : IAsyncDisposable
 {
@@ -120,7 +120,12 @@ internal sealed class VerdictRun : IAsyncDisposable
             Array.ForEach(_auth.Renew(step.User), _planned.Enqueue);
         if (!step.IsForKvNodeOnly && (!answer.Succeeded || IsRead(step.Request)))
             await RepeatAtOtherMemberAsync(member, step, answer);
+        if (!IsRead(step.Request))
+            await CompareStatesAsync(step);
+    }
 
+    private async Task CompareStatesAsync(VerdictStep step)
+    {
         await MustAgreeAsync(AllKeys);
         await MustAgreeAsync(new AuthStatusRequest());
         string? role = step.Request switch
