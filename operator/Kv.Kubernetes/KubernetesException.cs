@@ -3,8 +3,7 @@ using k8s.Models;
 
 namespace Kv.Kubernetes;
 
-/// <summary>The API server rejected a request or ended a watch with an error. <see cref="Status"/> has the server's
-/// details.</summary>
+/// <summary>The API server rejected a request or ended a watch with an error.</summary>
 public sealed class KubernetesException(V1Status status, string request)
     : Exception($"{request}: {status.Message} ({status.Reason}, {status.Code})")
 {

@@ -166,8 +166,8 @@ internal sealed class ApiTransport(
         }
         catch (HttpRequestException exception) when (exception.InnerException is { } cause)
         {
-            // The exception is wrapped so that its message names the cause. Callers log only the message, and the
-            // message of .NET merely refers to the inner exception.
+            // The wrapper's message names the cause, because callers log only the message, and .NET's merely refers to
+            // the inner exception.
             throw new HttpRequestException(
                 exception.HttpRequestError,
                 $"the connection to {_host} failed: {HandshakeFaults.CauseOf(cause).Message}",

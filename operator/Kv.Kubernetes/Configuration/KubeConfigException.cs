@@ -1,7 +1,7 @@
 namespace Kv.Kubernetes.Configuration;
 
-/// <summary>The configuration is unusable: a file is missing or invalid, a name is undefined, or a plugin failed. The
-/// message gives the cause and the remedy.</summary>
+/// <summary>The configuration is unusable: a file is missing or invalid, a name is undefined, or a plugin failed.
+/// </summary>
 public sealed class KubeConfigException : Exception
 {
     public KubeConfigException(string message)

@@ -66,8 +66,8 @@ internal sealed class RenewedCredential(
         return settings;
     }
 
-    /// <summary>Returns the client's certificate with its key, followed by the certificate's issuers. The result is
-    /// empty if the client has no certificate.</summary>
+    /// <summary>Returns the client's certificate with its key, followed by its issuers; empty without a certificate.
+    /// </summary>
     public static X509Certificate2[] ChainOf(Settings settings)
     {
         if (settings.ClientCertificateData is null)

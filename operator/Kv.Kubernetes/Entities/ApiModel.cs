@@ -3,9 +3,8 @@ using System.Text.Json.Serialization;
 
 namespace Kv.Kubernetes.Entities;
 
-/// <summary>The base class of the parts of a custom resource, which keeps the JSON fields that the class does not know.
-/// That is necessary because a merge patch replaces a list as a whole, so the list's items must keep the fields that a
-/// newer version of the CRD has added.</summary>
+/// <summary>The base class of the parts of a custom resource. It keeps unknown JSON fields, because a merge patch
+/// replaces a list as a whole, and would otherwise drop the fields that a newer CRD has added to the items.</summary>
 public abstract class ApiModel
 {
     [JsonExtensionData]

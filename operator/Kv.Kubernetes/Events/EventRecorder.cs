@@ -38,8 +38,8 @@ public sealed class EventRecorder : IAsyncDisposable
         _writing = Task.Run(WriteAsync);
     }
 
-    /// <summary>Is raised for each published event, on the thread that publishes it, whether or not the event can later
-    /// be written to the API server.</summary>
+    /// <summary>Is raised for each event on the thread that publishes it, even if the event is never written to the API
+    /// server.</summary>
     public event Action<RecordedEvent>? Published;
 
     /// <summary>Queues an event about an object.</summary>

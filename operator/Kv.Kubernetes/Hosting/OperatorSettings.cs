@@ -7,8 +7,7 @@ public sealed record OperatorSettings
 {
     public required string Name { get; init; }
 
-    /// <summary>The settings of the leader election. If this is null, there is no election, which is safe only with a
-    /// single replica.</summary>
+    /// <summary>Null turns the election off, which is safe only with a single replica.</summary>
     public LeaderElectionConfig? LeaderElection { get; init; }
 
     /// <summary>Startup fails if the caches have not synced within this time.</summary>

@@ -58,9 +58,9 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
     /// <summary>The informer's name in logs and metrics, which consists of the kind and any selector.</summary>
     public string Name { get; }
 
-    /// <summary>A function that removes from each object the parts that no reader of the cache needs, to save memory.
-    /// Set it before the informer runs. Listeners get the last state of a deleted object whole, unless the watch missed
-    /// the deletion.</summary>
+    /// <summary>Removes the parts of each object that no reader of the cache needs, to save memory. Set it before the
+    /// informer runs. Listeners get the last state of a deleted object whole, unless the watch missed the deletion.
+    /// </summary>
     public Action<TEntity> Shrink { get; set; } = _ => { };
 
     public Task Synced => _synced.Task;

@@ -16,9 +16,8 @@ public static class KubernetesJson
 
     public static JsonSerializerOptions Options { get; } = Create();
 
-    /// <summary>A function that removes the parts of an object that this process never needs. It runs on each object of
-    /// a list before the next object is read, which limits the peak memory. Only a program's entry point may set
-    /// it.</summary>
+    /// <summary>Removes the parts of an object that this process never needs. It runs on each object of a list before
+    /// the next object is read, which limits the peak memory. Only a program's entry point may set it.</summary>
     public static Action<IMetadata<V1ObjectMeta>>? Trim { get; set; }
 
     /// <exception cref="JsonException">The text is not an object of this type.</exception>

@@ -10,8 +10,8 @@ namespace Kv.Kubernetes.Json;
 /// keep their type. All other scalars are strings.</summary>
 public static class KubernetesYaml
 {
-    /// <summary>The maximum number of nodes in a document. The limit is needed because YAML aliases can turn a short
-    /// input into a huge document.</summary>
+    /// <summary>The most nodes in a document, because YAML aliases can turn a short input into a huge document.
+    /// </summary>
     private const int NodesMax = 200_000;
 
     /// <summary>Converts all non-empty documents.</summary>

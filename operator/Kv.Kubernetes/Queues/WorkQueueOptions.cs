@@ -1,7 +1,7 @@
 namespace Kv.Kubernetes.Queues;
 
-/// <summary>The settings of a work queue: the backoff for failed keys, which doubles up to a maximum, and the limits on
-/// routine work.</summary>
+/// <summary>A work queue's limits on routine work, and its backoff for failed keys, which doubles up to a maximum.
+/// </summary>
 public sealed record WorkQueueOptions
 {
     public TimeSpan BackoffFirst { get; init; } = TimeSpan.FromMilliseconds(5);

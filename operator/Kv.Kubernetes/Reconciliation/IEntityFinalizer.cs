@@ -6,8 +6,7 @@ namespace Kv.Kubernetes.Reconciliation;
 public interface IEntityFinalizer<TEntity>
     where TEntity : k8s.IKubernetesObject<V1ObjectMeta>
 {
-    /// <summary>Cleans up for an object that is being deleted. If the result is a success without a requeue delay, the
-    /// finalizer is removed. If the result has a delay, this method is called again after that delay or on the next
-    /// change.</summary>
+    /// <summary>Cleans up for an object that is being deleted. A success without a requeue delay removes the finalizer.
+    /// With a delay, this method is called again after that delay or on the next change.</summary>
     Task<ReconciliationResult<TEntity>> FinalizeAsync(TEntity entity, CancellationToken cancellationToken);
 }

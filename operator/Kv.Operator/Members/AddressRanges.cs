@@ -2,8 +2,7 @@ using System.Net;
 
 namespace Kv.Operator.Members;
 
-/// <summary>The IP networks in which the operator may connect to an etcd cluster that a KvCluster asks to adopt, that
-/// is, to take over while it runs.</summary>
+/// <summary>The IP networks in which the operator may connect to an etcd cluster that it is asked to adopt.</summary>
 public sealed class AddressRanges : IEquatable<AddressRanges>
 {
     private const string Advice =
@@ -18,8 +17,7 @@ public sealed class AddressRanges : IEquatable<AddressRanges>
 
     /// <summary>Parses the value of the operator's flag --adoption-ranges.</summary>
     /// <param name="text">Comma-separated CIDR ranges, or <c>none</c> to allow no address.</param>
-    /// <returns>The parsed ranges. The result is null if the text is empty, which means that each KvCluster is
-    /// limited to its own namespace.</returns>
+    /// <returns>Null if the text is empty, which limits each KvCluster to its own namespace.</returns>
     /// <exception cref="FormatException">A range is not in CIDR notation.</exception>
     public static AddressRanges? Parse(string text) => text.Trim() switch
     {

@@ -36,8 +36,7 @@ public sealed record CatchUpMetrics
 
     private static long SumOrZero(string page, string name) => Sum(page, name) ?? 0;
 
-    /// <summary>Adds up the values of all series of a metric. Returns null if the page has no series of that
-    /// metric.</summary>
+    /// <summary>Adds up all series of a metric; null if the page has none.</summary>
     private static long? Sum(string page, string name)
     {
         long? sum = null;

@@ -51,9 +51,9 @@ public sealed record ConnectionFailure(string Reason, string Text)
     private static ConnectionFailure TimedOut() =>
         new(Timeout, "The request timed out. Check the member's node, and NetworkPolicies for port 2379.");
 
-    // Describes a connection that the member has closed, which may mean that it rejected the operator's certificate.
-    // With TLS 1.3, a server rejects a client certificate after the handshake appears complete. The server's alert is
-    // often lost, so an alert and a plain disconnect get the same text.
+    // A closed connection may mean that the member has rejected the operator's certificate. With TLS 1.3, a server
+    // rejects a client certificate after the handshake appears complete. The server's alert is often lost, so an alert
+    // and a plain disconnect get the same text.
     private static ConnectionFailure Closed(MemberEndpoint member) => new(
         ConnectionClosed,
         member.Trust is { Certificate.Length: > 0 }

@@ -75,9 +75,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         }
     }
 
-    /// <summary>Asks an endpoint that the operator does not manage, such as an etcd that it is to take over, for its
-    /// state and the member list. Any failure throws <see cref="MemberCallException"/>, which says whether a
-    /// certificate or the login was the cause.</summary>
+    /// <summary>The exception for a failure says whether a certificate or the login was the cause.</summary>
     public async Task<MemberReport> AskForeignAsync(MemberEndpoint member, CancellationToken cancellationToken)
     {
         try
@@ -114,8 +112,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
                 new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Get }, options), ChangeLimit,
             cancellationToken);
 
-        // A seal, which makes the cluster refuse all writes during a switchover to another site, is stored as alarms.
-        // Those alarms report no fault, so they are left out.
+        // A seal is stored as alarms, which are left out because they report no fault.
         return
         [
             .. answer.Alarms
@@ -180,7 +177,6 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
     public Task CompactAsync(MemberEndpoint member, long quotaBytes, CancellationToken cancellationToken) =>
         new HistoryTrimmer(this, member, quotaBytes).TrimAsync(cancellationToken);
 
-    /// <summary>Asks a member to defragment its database, which returns the unused space to the file system.</summary>
     public Task DefragmentAsync(MemberEndpoint member, CancellationToken cancellationToken) =>
         ChangeAsync(
             member,
@@ -202,8 +198,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
                 },
                 options), ChangeLimit, cancellationToken);
 
-    /// <summary>Sets or lifts a seal, which makes the cluster refuse all writes during a switchover to another site.
-    /// The request is etcd's Alarm call, with the seal's ID in a header.</summary>
+    /// <summary>Sends etcd's Alarm call, with the seal's ID in a header.</summary>
     public Task SealAsync(MemberEndpoint member, string id, bool isSealed, CancellationToken cancellationToken) =>
         ChangeAsync(member, $"{(isSealed ? "set" : "lift")} the seal {id}", (invoker, options) =>
             new Maintenance.MaintenanceClient(invoker).AlarmAsync(
@@ -302,9 +297,8 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         }
     }
 
-    /// <summary>Reads a member's state and the member list, after logging in if necessary. A member that returns the
-    /// list is a voter, and is remembered as the place to log in for calls to learners, which issue no
-    /// tokens.</summary>
+    /// <summary>Reads a member's report, after logging in if necessary. A member that returns the member list is a
+    /// voter, and is remembered for the logins of learners.</summary>
     private async Task<MemberReport> ReadReportAsync(MemberEndpoint member, CancellationToken cancellationToken)
     {
         MemberReport report = await LoggedInAsync(
@@ -314,8 +308,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         return report;
     }
 
-    /// <summary>Reads a member's state and, unless the member is a learner, the cluster's member list. The list in the
-    /// report is null if the member cannot serve a linearizable read.</summary>
+    /// <summary>Reads a member's state and, unless it is a learner, the member list.</summary>
     private async Task<MemberReport> ReadReportAsync(
         MemberEndpoint member, CallOptions options, CancellationToken cancellationToken)
     {
@@ -361,9 +354,8 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         return false;
     }
 
-    /// <summary>Whether the member has probably rejected the operator's client certificate. With TLS 1.3, the server
-    /// closes the connection after the client's side of the handshake is complete, and the server's alert is often
-    /// lost. A connection that was opened and then cut therefore counts as a rejection, but a failure to connect does
+    /// <summary>Whether the member has probably rejected the operator's client certificate. The alert of TLS 1.3 is
+    /// often lost, so a connection that was opened and then cut counts as a rejection, but a failure to connect does
     /// not.</summary>
     private static bool IsClientCertificateRejected(MemberEndpoint member, RpcException refused)
     {
@@ -383,7 +375,6 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         return isCut;
     }
 
-    /// <summary>Returns the root cause of a failed gRPC call, which is the innermost exception behind it.</summary>
     private static Exception InnermostOf(RpcException refused)
     {
         Exception innermost = refused.Status.DebugException ?? refused;
@@ -392,8 +383,8 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         return innermost;
     }
 
-    /// <summary>Reads the cluster's member list from one member with a linearizable read. Returns null if that fails,
-    /// as it does without a quorum. A refused login is thrown, so that the caller can log in again.</summary>
+    /// <summary>Reads the member list linearizably; null if that fails, as it does without a quorum. A refused login is
+    /// thrown, so that the caller can log in again.</summary>
     private static async Task<IReadOnlyList<MemberListItem>?> ListAsync(CallInvoker invoker, CallOptions options)
     {
         try
@@ -460,8 +451,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
 
     private CallInvoker Briefly(MemberEndpoint member) => channels.For(member, ChangeLimit);
 
-    /// <summary>Builds the options of a gRPC call to a member: its deadline, the header for tracing, and the
-    /// authentication token if there is one.</summary>
+    /// <summary>Builds a call's deadline, and its headers for tracing and authentication.</summary>
     private CallOptions Within(TimeSpan limit, string? token, CancellationToken cancellationToken)
     {
         global::Grpc.Core.Metadata? headers = TraceHeaders();

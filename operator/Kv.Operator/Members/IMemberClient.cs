@@ -20,12 +20,11 @@ public interface IMemberClient
     /// <exception cref="MemberCallException">The query failed; the message gives the cause.</exception>
     Task<MemberReport> AskForeignAsync(MemberEndpoint member, CancellationToken cancellationToken);
 
-    /// <summary>Asks a member's metrics port how far the member's start has progressed. Returns null if the member does
-    /// not answer that request, as is the case with releases before 10.4.0.</summary>
+    /// <summary>Asks the metrics port how far the member's start has progressed; null if it does not answer, as with
+    /// releases before 10.4.0.</summary>
     Task<StartStatus?> AskStartAsync(MemberEndpoint metrics, CancellationToken cancellationToken);
 
-    /// <summary>Reads the metrics that show how a member catches up with the leader. Returns null if the member's
-    /// metrics port does not answer.</summary>
+    /// <summary>Returns null if the member's metrics port does not answer.</summary>
     Task<CatchUpMetrics?> AskCatchUpAsync(MemberEndpoint metrics, CancellationToken cancellationToken);
 
     Task<IReadOnlyList<ObservedAlarm>> ListAlarmsAsync(MemberEndpoint member, CancellationToken cancellationToken);

@@ -59,19 +59,15 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
         }
     }
 
-    /// <summary>Gets a page from a member over HTTP. Returns null if the request fails or times out, or if the page is
-    /// too large.</summary>
+    /// <summary>Gets a member's page; null if the request fails or times out, or if the page is too large.</summary>
     public Task<string?> GetAsync(
         MemberEndpoint member, string path, TimeSpan limit, CancellationToken cancellationToken) =>
         GetAsync(member, path, AnswerMaxBytes, limit, cancellationToken);
 
-    /// <summary>Gets a member's /metrics page. Returns null if the request fails or times out, or if the page is too
-    /// large.</summary>
+    /// <summary>Gets /metrics, and returns null in the same cases as for any other page.</summary>
     public Task<string?> GetMetricsAsync(MemberEndpoint member, TimeSpan limit, CancellationToken cancellationToken) =>
         GetAsync(member, "/metrics", MetricsMaxBytes, limit, cancellationToken);
 
-    /// <summary>Gets a page from a member over HTTP. Returns null if the request fails or takes longer than
-    /// <paramref name="limit"/>, or if the page has more than <paramref name="bytesMax"/> bytes.</summary>
     private async Task<string?> GetAsync(
         MemberEndpoint member, string path, int bytesMax, TimeSpan limit, CancellationToken cancellationToken)
     {
@@ -113,9 +109,9 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
             CloseWhere((_, _) => true);
     }
 
-    /// <summary>Returns the cached gRPC channel and HTTP client for a member, creating them on first use, and keeps
-    /// them for as long as the caller's calls can take. Other entries end with their connections, because the channels
-    /// to a large fleet would hold much memory between polls.</summary>
+    /// <summary>Returns a member's entry, creating it on first use, and keeps it for as long as the caller's calls can
+    /// take. Other entries end with their connections, because the channels to a large fleet would hold much memory
+    /// between polls.</summary>
     private Entry EntryOf(MemberEndpoint member, TimeSpan limit)
     {
         lock (_lock)
@@ -145,8 +141,8 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
         }
     }
 
-    /// <summary>Creates the gRPC channel and the HTTP client for one member. They share one handler, which uses no
-    /// proxy and follows no redirects. The connection itself is made with the first call.</summary>
+    /// <summary>Creates an entry whose handler uses no proxy and follows no redirects. The first call connects.
+    /// </summary>
     private static Entry Open(MemberEndpoint member, TimeSpan connectLimit)
     {
         var handler = new SocketsHttpHandler
@@ -178,8 +174,8 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
         return new Entry(channel, http);
     }
 
-    /// <summary>Opens the TCP connection to a member. If the endpoint is limited to certain networks, as an etcd that
-    /// the operator takes over may be, only the host's addresses in those networks are tried.</summary>
+    /// <summary>Opens the TCP connection. If the endpoint is limited to certain networks, only the host's addresses in
+    /// them are tried.</summary>
     private static async ValueTask<Stream> ConnectAsync(MemberEndpoint member, CancellationToken cancellationToken)
     {
         Uri address = member.Address;

@@ -20,10 +20,7 @@ internal static class MemberDescriptions
         HasAlarms = status.Errors.Any(error => error.Contains("alarm", StringComparison.OrdinalIgnoreCase)),
     };
 
-    /// <summary>Builds the report about one member from its gRPC responses, in the types from which the operator plans
-    /// its next action.</summary>
-    /// <param name="members">The cluster's member list as this member returned it; null if the member could not return
-    /// one.</param>
+    /// <param name="members">Null if the member could not return the member list.</param>
     public static MemberReport ToReport(string name, MemberDescription state, IReadOnlyList<MemberListItem>? members)
     {
         StatusResponse status = state.Status ?? new StatusResponse();
@@ -78,8 +75,8 @@ internal static class MemberDescriptions
         };
 
     /// <summary>Adds the state of the features that only some releases have: a hash of the member's quotas for key
-    /// prefixes, whether the member is preferred as the leader, and the seal that blocks writes during a switchover to
-    /// another site. A value stays null if the member's release lacks that feature.</summary>
+    /// prefixes, whether the member is preferred as the leader, and the seal. A value stays null if the member's
+    /// release lacks that feature.</summary>
     private static ObservedMemberStatus WithOptionalFeatures(ObservedMemberStatus answer, MemberDescription state) =>
         answer with
         {

@@ -24,12 +24,12 @@ public sealed class MemberLogin(string user, string password)
     /// as it may while a password is being changed.</summary>
     public IReadOnlyList<(string User, string Password)> Spares { get; set; } = [];
 
-    /// <summary>The authentication token from the last login. It is null before the first login, and after
-    /// <see cref="ForgetToken"/>.</summary>
+    /// <summary>The token from the last login; null before the first one, and after <see cref="ForgetToken"/>.
+    /// </summary>
     public string? Token => _token;
 
-    /// <summary>Whether the present token is a JWT. A JWT has three parts that are separated by dots, whereas etcd's
-    /// simple token has two.</summary>
+    /// <summary>Whether the token is a JWT, which has three parts between dots, whereas etcd's simple token has two.
+    /// </summary>
     public bool HasJwt => _token.AsSpan().Count('.') == 2;
 
     public MemberEndpoint? Voter => _voter;
@@ -40,8 +40,7 @@ public sealed class MemberLogin(string user, string password)
     /// this voter instead.</summary>
     public void NoteVoter(MemberEndpoint voter) => _voter = voter;
 
-    /// <summary>Logs in to get a new token. If the password is rejected, the method tries each of the
-    /// <see cref="Spares"/>, which are other logins that may be valid while a password is being changed.</summary>
+    /// <summary>Logs in to get a new token. If the password is rejected, the <see cref="Spares"/> are tried.</summary>
     /// <returns>The new token; null if authentication is off. While a rollout changes the kind of token that the
     /// members issue, only some members accept it.</returns>
     /// <exception cref="RpcException">The login failed.</exception>
@@ -67,8 +66,7 @@ public sealed class MemberLogin(string user, string password)
         }
     }
 
-    /// <summary>Logs in at a member with a user name and password, and returns the token; null if authentication is
-    /// off. If the member is a learner, the login is repeated at a known voter.</summary>
+    /// <summary>Logs in, and returns the token; null if authentication is off.</summary>
     private async Task<string?> LogInAsync(
         MemberChannels channels, MemberEndpoint member, AuthenticateRequest request, CallOptions options)
     {

@@ -9,9 +9,9 @@ namespace Kv.Operator.Members;
 /// <param name="HasAlarms">Whether the member reports active alarms.</param>
 public sealed record MemberReport(ObservedMemberStatus Answer, IReadOnlyList<MemberListItem>? Members, bool HasAlarms)
 {
-    /// <summary>The error with which the member refused a call that needs the root role, which shows that the
-    /// operator's user lacks that role. Only the leader gets this call, so the value is null for other members, and
-    /// also if the leader did not refuse.</summary>
+    /// <summary>The error with which the leader refused a call that needs the root role, which shows that the
+    /// operator's user lacks that role. Null if it did not refuse, and for other members, which do not get this call.
+    /// </summary>
     public string? Denial { get; init; }
 
     /// <summary>Whether authentication is enabled in the cluster; null if the member was not asked or did not

@@ -30,10 +30,8 @@ public static class AuthorityLoss
     internal static void RecordLoss(V1Secret authority, DateTimeOffset now) =>
         authority.SetAnnotation(NoticedAt, now.ToString("u", CultureInfo.InvariantCulture));
 
-    /// <summary>Tells the cluster's owner that the CA's Secret was deleted and that the operator has created a new CA,
-    /// so that the owner updates any copies of the client Secrets.</summary>
-    /// <returns>The report of a lost CA for the status; null unless the Secret records such a loss within the last
-    /// day, or the lost CA is still trusted.</returns>
+    /// <summary>Reports a lost CA, so that the cluster's owner updates any copies of the client Secrets.</summary>
+    /// <returns>Null unless the Secret records a loss within the last day, or the lost CA is still trusted.</returns>
     internal static Assessment? Of(V1Secret authority, AuthorityState state, DateTimeOffset now)
     {
         string? text = authority.GetAnnotation(NoticedAt);

@@ -17,15 +17,12 @@ public static class AuthorityPlan
     public static bool IsDue(IssuedCertificate certificate, DateTimeOffset now) =>
         now >= certificate.NotBefore + ((certificate.NotAfter - certificate.NotBefore) * 2 / 3);
 
-    /// <summary>Returns the state after the next CA rotation step, or the same state if no step is due. A rotation
-    /// first makes everyone trust the new CA, then lets the new CA sign, and finally drops the old CA.</summary>
+    /// <summary>Returns the state after the next CA rotation step, or the same state if no step is due.</summary>
     /// <param name="isKnown">Whether all of the cluster's Secrets already reflect <paramref name="state"/>. The delay
     /// before the next step starts only then, because the processes that use a Secret which was written late would
     /// otherwise be unable to connect to the rest.</param>
     /// <param name="isAsked">Whether a user requested an early rotation.</param>
     /// <param name="awaitsClients">Whether the next step would cut clients off; see <see cref="RotationWait"/>.</param>
-    /// <param name="settling">The delay between the steps of a rotation, in which processes reload their
-    /// certificates.</param>
     /// <param name="make">Creates the new CA when a rotation begins.</param>
     public static AuthorityState Step(
         AuthorityState state,
@@ -36,8 +33,7 @@ public static class AuthorityPlan
         TimeSpan settling,
         Func<IssuedCertificate> make)
     {
-        // "Steady" means that no rotation is in progress. During a rotation, the delay starts again as long as a Secret
-        // lacks the present CAs.
+        // During a rotation, the delay starts again as long as a Secret lacks the present CAs.
         if (!state.IsSteady && !isKnown)
             return state with { StepAt = now };
         bool mayGoOn = now - state.StepAt >= settling && !awaitsClients;

@@ -17,8 +17,7 @@ internal static class AuthoritySecretFormat
     private const string StepKey = "step-at";
     private const string CrossSignedKey = "cross-signed.crt";
 
-    /// <summary>Reads a cluster's CA from the Secret that stores it, together with the next or previous CA if a
-    /// rotation is in progress. Throws if the Secret has no current CA certificate.</summary>
+    /// <summary>Throws if the Secret has no current CA certificate.</summary>
     public static AuthorityState Read(V1Secret secret)
     {
         IssuedCertificate? Part(string prefix) => secret.Text(prefix + CertificateKey) is { Length: > 0 } certificate
@@ -38,9 +37,8 @@ internal static class AuthoritySecretFormat
         };
     }
 
-    /// <summary>Builds the Secret that stores the CAs, which are the current CA and, during a rotation, the next or
-    /// previous CA. The Secret also notes the last handled request for a rotation, so that one request causes only one
-    /// rotation.</summary>
+    /// <summary>Builds the Secret, which also notes the last handled request for a rotation, so that one request causes
+    /// only one rotation.</summary>
     /// <param name="requestedRotation">The last handled value of the cluster's annotation that requests a CA
     /// rotation.</param>
     public static V1Secret Write(ClusterLayout layout, AuthorityState state, string requestedRotation)

@@ -20,12 +20,10 @@ public sealed record AuthorityState(IssuedCertificate Current)
     /// carries one certificate for each, and Java refuses a path with more than five intermediate CAs.</summary>
     public const int CrossSignedMax = 4;
 
-    /// <summary>The new CA in the first step of a rotation, in which it is trusted but issues nothing yet; otherwise
-    /// null.</summary>
+    /// <summary>The new CA in the step "introduced"; otherwise null.</summary>
     public IssuedCertificate? Next { get; init; }
 
-    /// <summary>The old CA in the second step of a rotation, in which it is still trusted but no longer issues
-    /// certificates; otherwise null.</summary>
+    /// <summary>The old CA in the step "switched"; otherwise null.</summary>
     public IssuedCertificate? Previous { get; init; }
 
     /// <summary>The current CA signed by its predecessor, that CA signed by its own predecessor, and so on, in PEM.
@@ -68,8 +66,7 @@ public sealed record AuthorityState(IssuedCertificate Current)
         return string.Join('\n', PemBundle.Split(file).Take(1).Concat(LinksAt(now)));
     }
 
-    /// <summary>Describes the current step of a CA rotation for the status. The text is empty if no rotation is in
-    /// progress.</summary>
+    /// <summary>Describes the rotation's step for the status; empty if no rotation is in progress.</summary>
     public string Describe() => this switch
     {
         { Next: not null } => "CA rotation, step 1 of 2: waiting for members and clients to trust the new CA.",
@@ -86,8 +83,8 @@ public sealed record AuthorityState(IssuedCertificate Current)
         if (!leaf.IsPair)
             return false;
 
-        // If the CA's key was lost, a certificate is kept until it expires. The lost CA cannot renew the certificate,
-        // and the CA's successor is not trusted everywhere yet.
+        // If the CA's key was lost, a certificate is kept until it expires, because the lost CA cannot renew it, and
+        // the successor is not trusted everywhere yet.
         if (!Current.CanSign)
             return now < leaf.NotAfter;
         return !AuthorityPlan.IsDue(leaf, now) && leaf.IsBy(Current, names);

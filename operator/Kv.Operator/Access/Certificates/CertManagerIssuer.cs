@@ -23,8 +23,7 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
 
     private static readonly string[] Usages = ["digital signature", "server auth", "client auth"];
 
-    /// <summary>Creates or updates the Certificate object that asks cert-manager to issue a certificate into a Secret.
-    /// This method does not wait for the Secret.</summary>
+    /// <summary>Creates or updates the Certificate for a Secret, and does not wait for the Secret.</summary>
     /// <param name="secret">The name of both the Secret and the Certificate.</param>
     /// <param name="names">The host names and IP addresses for which the certificate must be valid.</param>
     /// <exception cref="BlockedException">cert-manager is not installed, or a Certificate with that name has another
@@ -62,12 +61,11 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
         }
     }
 
-    /// <summary>Deletes the Certificate objects of the members' ports (peer or client) whose issuer is no longer
-    /// cert-manager, because cert-manager would otherwise overwrite the new issuer's Secrets. Such leftover
-    /// Certificates are looked for only during a change of issuer, or while a port does not use TLS yet, because they
-    /// can remain only from the former issuer or from before TLS was turned off.</summary>
-    /// <param name="holdsUsers">Whether clients must keep their present certificates for now. If so, the Certificates
-    /// of the clients are not deleted.</param>
+    /// <summary>Deletes the Certificates of the ports whose issuer is no longer cert-manager, which would otherwise
+    /// overwrite the new issuer's Secrets. They can be left over only during a change of issuer, or while a port does
+    /// not use TLS, so they are looked for only then.</summary>
+    /// <param name="holdsUsers">Whether the clients must keep their certificates, and so their Certificate objects, for
+    /// now.</param>
     public async Task ReleaseAsync(ClusterLayout layout, bool holdsUsers, CancellationToken cancellationToken)
     {
         // Step is the present step of a change from one certificate issuer to another.
@@ -101,8 +99,8 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
         }
     }
 
-    /// <summary>Returns cert-manager's explanation of why it has not created the Secret yet, in parentheses for
-    /// appending to a message. The text is empty if cert-manager gives no explanation.</summary>
+    /// <summary>Returns cert-manager's reason for a missing Secret, in parentheses for a message; empty if it gives
+    /// none.</summary>
     public async Task<string> WhyNotAsync(ClusterLayout layout, string secret, CancellationToken cancellationToken)
     {
         V1Certificate? certificate = await client.GetAsync<V1Certificate>(secret, layout.Namespace, cancellationToken);
@@ -128,8 +126,8 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
     }
 
     /// <summary>Makes the cluster the owner of a Secret that cert-manager has written, so that the operator's own CA
-    /// may write that Secret once cert-manager is no longer the issuer. Returns false, and changes nothing, if the
-    /// Secret belongs to a KvUser.</summary>
+    /// may write it after a change of issuer. Returns false, and changes nothing, if the Secret belongs to a KvUser.
+    /// </summary>
     private static bool TakeOver(ClusterLayout layout, V1Secret secret)
     {
         if (UserSecretGuard.ProblemOf(secret) is not null)
@@ -142,10 +140,9 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
         return true;
     }
 
-    /// <summary>Chooses the common name for a Certificate: the usual name, such as "demo peer", or the form that is a
-    /// valid host name, such as "demo-peer", which some issuers demand. A name that has been issued must not change,
-    /// because a common name may be an etcd user. So the host name is chosen only if it is in use already, or if the
-    /// issuer has refused the usual name and no certificate has been issued yet.</summary>
+    /// <summary>Chooses a Certificate's <see cref="CommonName"/>. An issued name must not change, so the host name is
+    /// chosen only if it is in use already, or if the issuer has refused the usual name and has issued nothing yet.
+    /// </summary>
     /// <param name="existing">The Certificate object as it is now; null if there is none yet.</param>
     private async Task<string> ChooseNameAsync(
         ClusterLayout layout,
@@ -169,8 +166,7 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
         return mayChange || issuedName == subject.AsHostName ? subject.AsHostName : subject.Usual;
     }
 
-    /// <summary>Returns the common name of the certificate in a TLS Secret; null if the Secret, a readable certificate
-    /// or the name is missing.</summary>
+    /// <summary>Returns null if the Secret, a readable certificate or the name is missing.</summary>
     private static string? CommonNameIn(V1Secret? secret)
     {
         if (secret?.Data is not { } data || !data.TryGetValue("tls.crt", out byte[]? pem))
@@ -186,11 +182,10 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
         }
     }
 
-    /// <summary>Builds the Certificate object that asks cert-manager for an ECDSA certificate for both server and
-    /// client authentication, with a new key at each renewal.</summary>
+    /// <summary>Builds a Certificate for server and client authentication, with a new ECDSA key at each renewal.
+    /// </summary>
     /// <param name="secret">The name of both the Certificate and the Secret that cert-manager writes.</param>
     /// <param name="subject">The certificate's common name.</param>
-    /// <param name="names">The host names and IP addresses for which the certificate must be valid.</param>
     private static V1Certificate Build(
         ClusterLayout layout,
         string secret,

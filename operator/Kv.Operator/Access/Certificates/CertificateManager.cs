@@ -16,9 +16,9 @@ namespace Kv.Operator.Access.Certificates;
 /// </summary>
 public sealed class CertificateManager(IKubernetesClient client, TimeProvider clock) : ICertificateManager
 {
-    /// <summary>Istio's sidecar forwards incoming connections from this address. The address is added to the peer
-    /// certificate, because members check a peer's source address against the peer's certificate. That is safe because,
-    /// like localhost, the address is usable only inside the member's own pod.</summary>
+    /// <summary>Istio's sidecar forwards incoming connections from this address. The peer certificate includes it,
+    /// because members check a peer's source address against its certificate. That is safe because, like localhost, the
+    /// address is usable only inside the member's own pod.</summary>
     private const string SidecarAddress = "127.0.0.6";
 
     /// <summary>How long validated Secrets are cached while the cluster is changing.</summary>
@@ -45,9 +45,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         ClusterLayout layout, bool mayChange, CancellationToken cancellationToken) =>
         PrepareAsync(layout, mayChange, endedWait: null, cancellationToken);
 
-    /// <summary>Issues or renews a cluster's certificates as needed, and returns the operator's TLS credentials and the
-    /// facts for the status. The result is cached for a while, so that most reconcile passes read no Secrets.</summary>
-    /// <param name="mayChange">If false, the certificates are only read, and nothing is issued or renewed.</param>
+    /// <summary>Caches its result for a while, so that most passes read no Secrets.</summary>
     public async Task<ClusterCertificates> PrepareAsync(
         ClusterLayout layout, bool mayChange, string? endedWait, CancellationToken cancellationToken)
     {
@@ -80,8 +78,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         return certificates;
     }
 
-    /// <summary>Whether the cached check of a cluster's certificates is recent enough to be used without reading the
-    /// cluster's Secrets again.</summary>
+    /// <summary>Whether the cached check can be used without reading the Secrets again.</summary>
     private bool IsRecent(CachedCheck known, ClusterLayout layout)
     {
         // A running cluster without a pending change of its certificates is checked rarely. Pace spreads those checks
@@ -123,8 +120,6 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         V1Secret?[] leaves = [peer, member, user, operatorUser];
         DateTimeOffset? earliestExpiry = leaves.Select(TlsSecrets.ValidateAndGetExpiry).Min();
 
-        // A bridge is the temporary Secret that members mount while a port's issuer changes, so that they trust the CAs
-        // of both issuers.
         Dictionary<TlsPort, V1Secret> bridges = [];
         foreach ((TlsPort port, V1Secret? issued) in new[] { (TlsPort.Client, member), (TlsPort.Peer, peer) })
         {
@@ -146,14 +141,11 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         return (kept, !isRotating && addresses.AreFinal, authority?.Bundle() ?? "");
     }
 
-    /// <summary>Returns the TLS credentials with which the operator calls the members; null if there are none yet. The
-    /// operator uses its own user's certificate if it has such a user, and otherwise the members' certificate.
-    /// </summary>
-    /// <param name="bridge">The Secret that members mount while the certificate issuer changes; otherwise null.</param>
-    /// <param name="operatorUser">The Secret with the client certificate that the spec assigns to the operator; null if
-    /// there is none.</param>
-    /// <param name="member">The Secret with the certificate that members present to clients; null if there is
-    /// none.</param>
+    /// <summary>Returns the operator's TLS credentials; null if there are none yet. The operator uses its own user's
+    /// certificate if it has one, and otherwise the members' certificate.</summary>
+    /// <param name="bridge">Null unless the issuer is changing.</param>
+    /// <param name="operatorUser">The client certificate that the spec assigns to the operator, if any.</param>
+    /// <param name="member">The certificate that members present to clients, if any.</param>
     private static TlsCredentials? CredentialsOfOperator(V1Secret? operatorUser, V1Secret? member, V1Secret? bridge)
     {
         if (bridge is null)
@@ -164,19 +156,17 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         return credentials with { Authorities = bridge.Text(TlsSecrets.AuthorityKey) };
     }
 
-    /// <summary>Whether the members mount the certificate issuer's own Secret for a port. If they do not, a pass that
-    /// may change nothing skips that Secret, because a problem in a Secret that no pod uses must not keep the operator
-    /// from reading the rest.</summary>
+    /// <summary>Whether the members mount the issuer's own Secret for a port. If they do not, a read-only pass skips
+    /// it, because a problem in an unused Secret must not keep the operator from reading the rest.</summary>
     private static bool IsMounted(TlsState state) => state is { HasCertificates: true, MountsBridge: false };
 
-    /// <summary>Whether the clients' Secrets must stay unchanged for now. During a change of issuer, clients keep their
-    /// certificates and their CA until the members present a certificate of the new issuer.</summary>
+    /// <summary>Whether the clients must keep their certificates and their CA, as they do during a change of issuer
+    /// until the members present a certificate of the new issuer.</summary>
     private static bool MustKeepClientSecrets(ClusterLayout layout) =>
         layout.TlsState.Client.Step == IssuerStep.Trusting;
 
-    /// <summary>Returns the Secret with the certificate that members present to each other. Returns null without peer
-    /// TLS. With <paramref name="mayChange"/> false, also returns null if the Secret is not in use, or if the operator
-    /// has yet to issue it.</summary>
+    /// <summary>Returns the peer certificate's Secret; null without peer TLS. A read-only pass also gets null if the
+    /// Secret is not in use, or if the operator has yet to issue it.</summary>
     private async Task<V1Secret?> ForPeersAsync(
         ClusterLayout layout,
         TlsSpec tls,
@@ -197,9 +187,8 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
             authority, mayChange, cancellationToken);
     }
 
-    /// <summary>Returns the Secrets with the members' server certificate and, if the operator issues one, the general
-    /// client certificate for applications. The certificates that the operator issues are first created or renewed, if
-    /// <paramref name="mayChange"/> is true.</summary>
+    /// <summary>Returns the Secrets "member" and, if the operator issues it, "user". If <paramref name="mayChange"/> is
+    /// true, the operator first issues or renews its own certificates.</summary>
     /// <param name="addresses">The addresses of the cluster's Service, for which the server certificate must be valid
     /// too.</param>
     /// <param name="authority">The operator's own CA; null if there is none.</param>
@@ -252,8 +241,8 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         }
     }
 
-    /// <summary>Returns the Secret with the client certificate that the spec tells the operator to use; null if the
-    /// spec names no such user.</summary>
+    /// <summary>Returns the client certificate that the spec assigns to the operator; null if it assigns none.
+    /// </summary>
     /// <param name="isRequired">If false, a missing Secret gives null instead of an exception, so that the operator can
     /// keep observing a running cluster with the members' server certificate.</param>
     private async Task<V1Secret?> ReadOperatorUserAsync(
@@ -292,9 +281,8 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         }
     }
 
-    /// <summary>Returns the Secret that the user supplies for a port. If that Secret was deleted during a change of
-    /// issuer, a substitute is returned: the temporary Secret that members mount during the change, or the new issuer's
-    /// Secret. Throws if there is no complete Secret.</summary>
+    /// <summary>Returns the Secret that the user supplies for a port, or a stand-in if that Secret was deleted during a
+    /// change of issuer. Throws if there is no complete Secret.</summary>
     private async Task<V1Secret> ProvidedAsync(ClusterLayout layout, TlsPort port, CancellationToken token)
     {
         string name = port == TlsPort.Client ? layout.ClientTlsSecret : layout.PeerTlsSecret;
@@ -337,7 +325,6 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         string handledRotation = secret.GetAnnotation(Names.RotateAuthority) ?? "";
         AuthorityState state = AuthoritySecretFormat.Read(secret);
 
-        // A step of a rotation is "distributed" once every Secret that the CA issues has the CA bundle of that step.
         bool isDistributed = state.IsSteady || await IsDistributedAsync(layout, state, cancellationToken);
         bool isRequested = requestedRotation != handledRotation;
         DateTimeOffset now = clock.GetUtcNow();
@@ -353,11 +340,11 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         return await RewriteAsync(secret, desired, cancellationToken);
     }
 
-    /// <summary>Creates the Secret of a cluster's CA. If the members already trust a CA whose Secret was deleted, a
-    /// rotation from that lost CA to the new CA begins, and the loss is recorded.</summary>
+    /// <summary>Creates the Secret of a cluster's CA. If the members trust a lost CA, this begins the rotation from it,
+    /// and records the loss.</summary>
     /// <param name="made">The new CA.</param>
-    /// <param name="requestedRotation">The value of the cluster's annotation that requests a CA rotation. It is saved
-    /// as handled, so that the new CA is not rotated at once.</param>
+    /// <param name="requestedRotation">The annotation's present request, which is saved as handled, so that the new CA
+    /// is not rotated at once.</param>
     private async Task<V1Secret> CreateAuthorityAsync(
         ClusterLayout layout, IssuedCertificate made, string requestedRotation, CancellationToken cancellationToken)
     {
@@ -417,7 +404,6 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     /// <summary>Returns the Secret of a leaf certificate. If the operator is the issuer, the certificate is first
     /// issued or renewed as needed. The result is null only if the Secret is missing and <paramref name="mayChange"/>
     /// is false.</summary>
-    /// <param name="names">The host names and IP addresses for which the certificate must be valid.</param>
     /// <param name="authority">The operator's CA; null if there is none, in which case the Secret must exist.</param>
     private async Task<V1Secret?> LeafAsync(
         ClusterLayout layout,

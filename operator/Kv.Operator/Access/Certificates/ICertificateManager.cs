@@ -8,7 +8,7 @@ namespace Kv.Operator.Access.Certificates;
 public interface ICertificateManager
 {
     /// <summary>Issues or renews certificates as needed, and returns their state.</summary>
-    /// <param name="mayChange">If false, the certificates are only read, and nothing is issued or renewed.</param>
+    /// <param name="mayChange">If false, nothing is issued or renewed.</param>
     /// <param name="endedWait">The wait of a CA rotation that the members' last answers have ended, named by its
     /// <see cref="RotationWait.Override"/>; otherwise null.</param>
     /// <exception cref="BlockedException">A conflicting Secret exists, or a Secret named in the spec is unusable.
@@ -30,20 +30,19 @@ public sealed record ClusterCertificates(TlsCredentials? Trust, DateTimeOffset? 
     /// <summary>The time from which the renewal of a certificate is overdue; null without certificates.</summary>
     public DateTimeOffset? LateAt { get; init; }
 
-    /// <summary>A sentence for the status that describes the present step of a CA rotation. It is empty if no rotation
-    /// is in progress, and null if the CA's state was not read.</summary>
+    /// <summary>The rotation's step for the status; empty if no rotation is in progress, and null if the CA was not
+    /// read.</summary>
     public string? Rotation { get; init; }
 
     /// <summary>What the present step of a CA rotation waits for besides its delay; otherwise null.</summary>
     public RotationWait? Wait { get; init; }
 
-    /// <summary>For each port whose certificate issuer is changing, the time at which its bridge Secret was last
-    /// written. The bridge is the temporary Secret that members mount during that change.</summary>
+    /// <summary>For each port whose issuer is changing, when its <see cref="TlsBridge"/> Secret was last written.
+    /// </summary>
     public IReadOnlyDictionary<TlsPort, DateTimeOffset> BridgedAt { get; init; } =
         new Dictionary<TlsPort, DateTimeOffset>();
 
-    /// <summary>The report that the CA's Secret was recently lost and a new CA created; null if that has not
-    /// happened.</summary>
+    /// <summary>The report of a recently lost CA, if any.</summary>
     public Assessment? Loss { get; init; }
 }
 

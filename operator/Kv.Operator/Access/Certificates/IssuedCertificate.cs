@@ -134,8 +134,6 @@ public sealed record IssuedCertificate(string Certificate, string Key)
         return new DateTimeOffset(read(certificate).ToUniversalTime());
     }
 
-    /// <summary>Builds a certificate's extension for subject alternative names from a mix of host names and IP
-    /// addresses.</summary>
     private static X509Extension AlternativeNames(IEnumerable<string> names)
     {
         var builder = new SubjectAlternativeNameBuilder();

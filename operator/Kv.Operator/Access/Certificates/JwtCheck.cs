@@ -6,16 +6,15 @@ using System.Text.Json.Nodes;
 
 namespace Kv.Operator.Access.Certificates;
 
-/// <summary>Checks before the operator takes over a running etcd cluster whether a key is the one with which etcd signs
-/// its JWTs. This only diagnoses the configuration, and must not be used to authenticate a token.</summary>
+/// <summary>Checks, before an adoption, whether a key is the one with which etcd signs its JWTs. This only diagnoses
+/// the configuration, and must not be used to authenticate a token.</summary>
 internal static class JwtCheck
 {
     /// <summary>Reads how an etcd cluster signs its authentication tokens. Members that join that cluster must use the
     /// same method.</summary>
     /// <param name="token">A token that etcd returned for a login.</param>
-    /// <returns>The signing method that the token's header names, such as RS256; null if the token is not a JWT, as
-    /// with etcd's simple tokens, or if its header names no method of five characters, the length of all that etcd
-    /// supports.</returns>
+    /// <returns>The method in the token's header, such as RS256; null if the token is not a JWT, as with etcd's simple
+    /// tokens, or if the method cannot be one of etcd's.</returns>
     public static string? MethodOf(string token)
     {
         try
@@ -35,9 +34,8 @@ internal static class JwtCheck
         }
     }
 
-    /// <summary>Checks whether etcd may have signed a JWT with the key that the new members would get. This is asked
-    /// before the operator's members join a running etcd cluster, because members with another key would reject etcd's
-    /// tokens.</summary>
+    /// <summary>Whether etcd may have signed a JWT with the key that the new members would get. With another key, they
+    /// would reject etcd's tokens.</summary>
     /// <param name="key">The key in PEM, or the shared secret for an HMAC method.</param>
     /// <returns>True if the token's signature was made with the key. Also true for any EdDSA token, because .NET cannot
     /// verify that method.</returns>

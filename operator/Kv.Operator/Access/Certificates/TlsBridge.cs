@@ -24,13 +24,9 @@ internal sealed class TlsBridge(IKubernetesClient client, TimeProvider clock)
             ? time
             : default;
 
-    /// <summary>Creates or updates the "bridge" Secret of the members' client port or peer port for the present step of
-    /// a change of certificate issuer. Members mount that temporary Secret during the change, because it can hold the
-    /// CAs of both issuers.</summary>
-    /// <param name="issued">The Secret of the issuer that applies in the present step. If this is null, the bridge is
-    /// only read.</param>
-    /// <returns>The bridge Secret. Null if the port's issuer is not changing, or if the bridge is only read and does
-    /// not exist.</returns>
+    /// <summary>Creates or updates a port's bridge for the present step.</summary>
+    /// <param name="issued">The Secret of the present step's issuer. If this is null, the bridge is only read.</param>
+    /// <returns>Null if the port's issuer is not changing, or if the bridge is only read and does not exist.</returns>
     /// <exception cref="CertificatePendingException">cert-manager has not yet written the Secret with the new
     /// issuer.</exception>
     public async Task<V1Secret?> KeepAsync(
@@ -64,11 +60,10 @@ internal sealed class TlsBridge(IKubernetesClient client, TimeProvider clock)
             : await client.PatchAsync(before, after, cancellationToken);
     }
 
-    /// <summary>Finds a stand-in for the former certificate issuer's Secret, if that Secret was deleted while a change
-    /// of issuer still needs it. The first choice is the bridge Secret, which members mount during the change, and the
-    /// second is the Secret that the spec names now. The second may have another CA, with which a restarted member
-    /// could not join the others. So it is used only once a member is already down for lack of the former
-    /// Secret.</summary>
+    /// <summary>Finds a stand-in for the former issuer's Secret, if that was deleted while the change still needs it.
+    /// The first choice is the bridge, and the second is the Secret that the spec names now. The second may have
+    /// another CA, with which a restarted member could not join the others, so it is used only once a member is already
+    /// down for lack of the former Secret.</summary>
     /// <param name="former">The name of the deleted Secret.</param>
     /// <returns>Null if no change of issuer needs the former Secret, or if no stand-in can be used.</returns>
     public async Task<V1Secret?> FindStandInAsync(
@@ -98,16 +93,13 @@ internal sealed class TlsBridge(IKubernetesClient client, TimeProvider clock)
         (layout.Cluster.Status?.Problems ?? []).Any(problem => problem.Reason == $"Pod{PodProblem.NotStarting}" &&
             problem.Message.Contains($"\"{secret}\" not found", StringComparison.Ordinal));
 
-    /// <summary>Returns the data of the bridge, which is the Secret that members mount during a change of certificate
-    /// issuer. The bridge starts as a copy of the old issuer's Secret. It then gains the new issuer's CA, and only
-    /// after that the new certificate and key.</summary>
+    /// <summary>Returns the bridge's data, which starts as a copy of the old issuer's Secret. It then gains the new
+    /// issuer's CA, and only after that the new certificate and key.</summary>
     /// <param name="issued">The Secret of the issuer that applies in this step.</param>
     /// <param name="before">The existing bridge Secret; null if there is none yet.</param>
     private static Dictionary<string, byte[]> DataOf(IssuerStep step, V1Secret issued, V1Secret? before)
     {
-        // The steps are: Copying, which copies the old issuer's Secret; Trusting, which adds the new CA; and the later
-        // steps, which use the new certificate. "start" supplies the CAs that are trusted so far, and "leaf" supplies
-        // the certificate and key.
+        // "start" supplies the CAs that are trusted so far, and "leaf" supplies the certificate and key.
         V1Secret start = step <= IssuerStep.Copying ? issued : before ?? issued;
         V1Secret leaf = step == IssuerStep.Trusting ? start : issued;
         string trusted = start.Text(Authorities);
@@ -121,9 +113,8 @@ internal sealed class TlsBridge(IKubernetesClient client, TimeProvider clock)
         };
     }
 
-    /// <summary>Throws if cert-manager is the new issuer, but has not written the Secret yet. The Secret's existence
-    /// proves nothing, because cert-manager overwrites the former issuer's Secret. So the issuer that cert-manager
-    /// records in an annotation is checked.</summary>
+    /// <summary>Throws if cert-manager is the new issuer, but has not written the Secret yet. Only its annotation shows
+    /// that, because cert-manager overwrites the former issuer's Secret.</summary>
     private static void RequireNewIssuer(ClusterLayout layout, TlsPort port, V1Secret issued)
     {
         (CertificateIssuer kind, IssuerReference? wanted) = port == TlsPort.Client

@@ -48,8 +48,8 @@ internal static class TlsSecrets
         }
     }
 
-    /// <summary>Checks that a Secret has a usable certificate, key and CA, and returns the time at which the
-    /// certificate expires; null if there is no Secret.</summary>
+    /// <summary>Checks a Secret's certificate, key and CA, and returns the certificate's expiry; null without a Secret.
+    /// </summary>
     /// <exception cref="BlockedException">The Secret's contents are unusable for TLS.</exception>
     public static DateTimeOffset? ValidateAndGetExpiry(V1Secret? leaf)
     {

@@ -34,8 +34,7 @@ internal static class GeneratedLogins
     public static bool IsGenerated(string password) =>
         password.Length == PasswordLength && password.All(char.IsAsciiHexDigit);
 
-    /// <summary>Creates the Secrets with random passwords with which the operator and the snapshot Jobs log in to etcd.
-    /// Existing Secrets are kept, and nothing is created if the cluster uses no generated passwords.</summary>
+    /// <summary>Creates the missing Secrets, if the cluster uses generated passwords.</summary>
     public static async Task CreateAsync(
         IKubernetesClient client, ClusterLayout layout, CancellationToken cancellationToken)
     {

@@ -60,8 +60,7 @@ internal sealed record LoginSecret(string Name)
         return $"The Secret {Name} must have {wanted}, but has {foundKeys}{more}.";
     }
 
-    /// <summary>Returns two environment variables with the given names, which pass the user name and the password to a
-    /// container.</summary>
+    /// <summary>Returns the two environment variables that pass the login to a container.</summary>
     /// <param name="ofUser">The name of the variable for the user name.</param>
     /// <param name="ofPassword">The name of the variable for the password.</param>
     /// <param name="isOptional">Whether the container may start although the Secret or its keys are missing.</param>

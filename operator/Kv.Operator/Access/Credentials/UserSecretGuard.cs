@@ -9,15 +9,12 @@ namespace Kv.Operator.Access.Credentials;
 /// to a KvUser of another cluster.</summary>
 internal static class UserSecretGuard
 {
-    /// <summary>Checks whether a Secret that the cluster wants to use as its own holds the credentials of a
-    /// KvUser.</summary>
-    /// <returns>A message that describes the collision if the Secret belongs to a KvUser; otherwise null.</returns>
+    /// <returns>Null unless the Secret belongs to a KvUser.</returns>
     public static string? ProblemOf(V1Secret? secret) => secret?.GetAnnotation(Names.User) is { } user
         ? $"The Secret {secret.Name()} belongs to the KvUser {user}, but the cluster needs that name. " +
             "Delete the KvUser, and create it with another spec.secret.name."
         : null;
 
-    /// <summary>Keeps the cluster from using a Secret that holds the credentials of a KvUser.</summary>
     /// <exception cref="BlockedException">The Secret is a KvUser's.</exception>
     public static void Refuse(V1Secret? secret)
     {

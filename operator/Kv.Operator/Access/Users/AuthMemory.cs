@@ -11,32 +11,28 @@ internal sealed class AuthMemory
 {
     private readonly ConcurrentDictionary<string, CheckedUser> _users = new();
 
-    /// <summary>The state of the cluster when the operator last checked that its etcd users match the KvUsers. If the
-    /// state differs later, all users are checked again. <c>Cluster</c> joins two facts in one text: the cluster's ID,
-    /// and the TLS state of its client port. <c>Revision</c> is etcd's auth revision, which rises with each change to
-    /// users or roles. <c>IsEnabled</c> says whether authentication is on.</summary>
+    /// <summary>The cluster's state at the last check. If it changes, all users are checked again. <c>Cluster</c> joins
+    /// the cluster's ID and the TLS state of its client port. <c>Revision</c> is etcd's auth revision, which rises with
+    /// each change to users or roles. <c>IsEnabled</c> says whether authentication is on.</summary>
     public (string? Cluster, ulong Revision, bool IsEnabled) State { get; set; }
 
-    /// <summary>The time since which the Secret of every KvUser has been read at least once. It decides when the
-    /// Secrets are read again. Null if the last pass over the cluster's KvUsers has left work undone, or has found a
-    /// problem.</summary>
+    /// <summary>The time since which every KvUser's Secret has been read, which decides when they are read again. Null
+    /// if the last pass has left work undone, or has found a problem.</summary>
     public DateTimeOffset? CheckedSince { get; set; }
 
-    /// <summary>The TLS credentials and the login with which the operator connected in the last pass that checked all
-    /// KvUsers of the cluster. If they change, another full pass is needed, because the KvUsers' Secrets contain that
-    /// CA bundle, and etcd must have that password.</summary>
+    /// <summary>The operator's TLS credentials and login in the last full pass. A change needs another full pass,
+    /// because the KvUsers' Secrets contain that CA bundle, and etcd must have that password.</summary>
     public (TlsCredentials? Trust, MemberLogin? Login) CheckedWith { get; set; }
 
-    /// <summary>The etcd users of the operator and its Jobs, as they were last set up in etcd; null if they have not
-    /// been set up.</summary>
+    /// <summary>The users of the operator and its Jobs as they were last set up in etcd; null before that.</summary>
     public OwnUsers? Own { get; set; }
 
-    /// <summary>A fingerprint of the Secret with root's password when root was last set up in etcd, and the resulting
-    /// status.auth.rootLogin. Both are null if root has not been set up.</summary>
+    /// <summary>The fingerprint of root's Secret when root was last set up in etcd, and the resulting
+    /// status.auth.rootLogin; both are null before that.</summary>
     public (string? Fingerprint, string? Status) RootLogin { get; set; }
 
-    /// <summary>The etcd user names that KvUsers asked for when the operator last finished deleting the users that no
-    /// KvUser asks for. Null if that cleanup has yet to be completed.</summary>
+    /// <summary>The user names that KvUsers asked for when the unwanted etcd users were last deleted; null until that
+    /// cleanup has been completed.</summary>
     public HashSet<string>? Swept { get; set; }
 
     public CheckedUser? Of(V1KvUser user) => _users.GetValueOrDefault(user.Uid());

@@ -43,11 +43,10 @@ public sealed class AuthReconciler(
 
     public void Forget(V1KvCluster cluster) => _memories.TryRemove(cluster.Uid(), out _);
 
-    /// <summary>Makes a cluster's etcd users match its KvUsers, and turns authentication on or off as the spec asks.
-    /// The result, or the reason for a wait, is written to the statuses of the cluster and of the KvUsers.</summary>
+    /// <summary>Writes the result, or the reason for a wait, to the statuses of the cluster and its KvUsers.</summary>
     /// <param name="users">The cluster's KvUsers, without those that are being deleted.</param>
-    /// <returns>The delay after which the cluster's users should be reconciled again; null if only a change of the
-    /// cluster or a new KvUser needs another pass.</returns>
+    /// <returns>The delay until the next pass; null if only a change of the cluster or a new KvUser needs one.
+    /// </returns>
     public async Task<TimeSpan?> ReconcileAsync(
         V1KvCluster cluster, IReadOnlyList<V1KvUser> users, CancellationToken cancellationToken)
     {
@@ -104,8 +103,7 @@ public sealed class AuthReconciler(
             status.Message = exception.Message;
 
             // "Pending" means a wait that usually ends soon, such as for the first member. Other problems are retried
-            // more slowly, and so is a standby, which has no members until it takes over from the cluster that it
-            // follows. A new cluster that waits for a person may wait as long.
+            // more slowly. So are a standby, which has no members, and a new cluster that waits for a person.
             bool isPending = exception is UserProblemException { Reason: UserStatus.Pending };
             bool isHeldBack = cluster.Status.ClusterId is null && cluster.IsDegraded();
             if (!isPending || layout.IsStandby || isHeldBack)
@@ -142,9 +140,9 @@ public sealed class AuthReconciler(
         return pass;
     }
 
-    /// <summary>Whether a routine (periodic) pass over a cluster's users can be skipped: the last pass has finished all
-    /// work, the KvUsers' Secrets need not be read again yet, and no client has changed users or roles since. The spec
-    /// and the KvUsers are not compared here, because a change to them causes a pass that is not routine.</summary>
+    /// <summary>Whether a routine pass can be skipped: the last pass has finished all work, the KvUsers' Secrets need
+    /// not be read again yet, and no client has changed users or roles since. The spec and the KvUsers are not
+    /// compared, because a change to them causes a pass that is not routine.</summary>
     private async Task<bool> IsUnchangedAsync(ClusterLayout layout, CancellationToken cancellationToken)
     {
         if (_memories.GetValueOrDefault(layout.Uid) is not { } memory || IsRereadDue(layout, memory))
@@ -176,9 +174,8 @@ public sealed class AuthReconciler(
         ClusterLayout layout, AuthStatusResponse auth) =>
         ($"{layout.Cluster.Status.ClusterId} {layout.TlsState.Client}", auth.AuthRevision, auth.Enabled);
 
-    /// <summary>Makes etcd's users and roles match the spec. It sets up the etcd users of the operator and its Jobs,
-    /// then the KvUsers, and finally turns authentication on or off if the spec asks for that. Returns the delay until
-    /// the next pass.</summary>
+    /// <summary>Sets up the users, and then turns authentication on or off. Returns the delay until the next pass.
+    /// </summary>
     /// <param name="status">The cluster's status.auth, which this method updates and the caller saves.</param>
     private async Task<TimeSpan> ApplyAsync(
         ClusterLayout layout, IReadOnlyList<V1KvUser> users, KvAuthStatus status, CancellationToken cancellationToken)
@@ -186,13 +183,12 @@ public sealed class AuthReconciler(
         RevocationPass revocations = await RevokeAsync(layout, users, cancellationToken);
         await GeneratedLogins.CreateAsync(client, layout, cancellationToken);
 
-        // A standby only replays another cluster's backups, and has no members until it is promoted to replace that
-        // cluster.
+        // A standby has no members until it is promoted.
         if (layout.IsStandby)
             return await PrepareStandbyAsync(layout, users, status, revocations, cancellationToken);
 
-        // A newly promoted standby is at first "sealed": it refuses all writes, including changes to users. The next
-        // attempt comes soon, because clients need their passwords as soon as the seal is lifted.
+        // A newly promoted standby is sealed at first, so it refuses changes to users. The next attempt comes soon,
+        // because clients need their passwords as soon as the seal is lifted.
         if (clusters.ViewOf(layout.Cluster) is { } view && PromotionRules.HasPromotionSeal(view))
             return WhileWaiting;
 
@@ -213,7 +209,6 @@ public sealed class AuthReconciler(
         AuthStatusResponse before = await store.StatusAsync();
         (string? Cluster, ulong Revision, bool IsEnabled) state = StateOf(layout, before);
 
-        // The memory says which users have been checked. It is discarded if another client has changed users or roles.
         AuthMemory memory = _memories.AddOrUpdate(
             layout.Uid, _ => new AuthMemory(), (_, known) => known.State == state ? known : new AuthMemory());
 
@@ -267,9 +262,8 @@ public sealed class AuthReconciler(
         return WhileWorking;
     }
 
-    /// <summary>Writes only the Secrets and statuses of a standby's KvUsers, and creates no etcd users. A standby is a
-    /// cluster that only replays another cluster's backups until it is promoted, so it has no member in which users
-    /// could be created. Returns the delay until the next pass.</summary>
+    /// <summary>Writes only the Secrets and statuses of a standby's KvUsers, because it has no member in which to
+    /// create etcd users. Returns the delay until the next pass.</summary>
     private async Task<TimeSpan> PrepareStandbyAsync(
         ClusterLayout layout,
         IReadOnlyList<V1KvUser> users,

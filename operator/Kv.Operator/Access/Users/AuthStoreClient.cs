@@ -76,8 +76,7 @@ internal sealed class AuthStoreClient(IMemberCalls calls, MemberEndpoint member,
         return ChangeAsync($"add the user {user}", (auth, call) => auth.UserAddAsync(request, call));
     }
 
-    /// <summary>Changes the password of an etcd user. For a generated password, a cheap hash is sent along, which saves
-    /// the member from computing a slow one.</summary>
+    /// <summary>Changes a user's password.</summary>
     public Task SetPasswordAsync(string user, string password)
     {
         var request = new AuthUserChangePasswordRequest
@@ -119,9 +118,8 @@ internal sealed class AuthStoreClient(IMemberCalls calls, MemberEndpoint member,
         ? AskAsync("turn authentication on", (auth, call) => auth.AuthEnableAsync(new(), call))
         : ChangeAsync("turn authentication off", (auth, call) => auth.AuthDisableAsync(new(), call));
 
-    /// <summary>Returns a cheap bcrypt hash for a generated password, and an empty text for any other password. kv-node
-    /// stores this hash instead of computing a slow hash. A member that does not accept the hash computes its own from
-    /// the password.</summary>
+    /// <summary>Returns a cheap bcrypt hash for a generated password, and an empty text for any other. kv-node stores
+    /// it instead of computing a slow hash. A member that does not accept it computes its own.</summary>
     private static string QuickHashOf(string? password) => password is not null && GeneratedLogins.IsGenerated(password)
         ? Convert.ToBase64String(Encoding.ASCII.GetBytes(BCrypt.Net.BCrypt.HashPassword(password, LowestCost)))
         : "";

@@ -59,13 +59,11 @@ internal static class EtcdUser
         roles.Where(role => role.StartsWith(RolePrefix, StringComparison.Ordinal))
             .Select(role => role[RolePrefix.Length..]);
 
-    /// <summary>Creates or corrects the etcd user of a KvUser, so that the user has the password, its own role with the
-    /// spec's permissions, and no other role.</summary>
+    /// <summary>Creates or corrects an etcd user, so that it has the password, its own role with the spec's
+    /// permissions, and no other role.</summary>
     /// <param name="found">The users and roles that etcd had at the start of the pass.</param>
-    /// <param name="password">The password that the user must have. If this is null, a new user gets no password, and
-    /// the password of an existing user is left alone.</param>
-    /// <param name="isRenewed">Whether the password was just generated. The test login with it is then skipped, because
-    /// etcd would refuse that login.</param>
+    /// <param name="password">If null, a new user gets no password, and an existing user keeps its own.</param>
+    /// <param name="isRenewed">Whether the password was just generated, so that a test login would fail.</param>
     public static async Task KeepAsync(
         AuthStoreClient store, AuthListing found, V1KvUser user, string? password, bool isRenewed = false)
     {
@@ -90,8 +88,7 @@ internal static class EtcdUser
             await store.RevokeRoleAsync(name, other);
     }
 
-    /// <summary>Deletes an etcd user that the operator has created, and then the user's role. The role goes last,
-    /// because it shows that the user is the operator's.</summary>
+    /// <summary>Deletes a user that the operator has created, and then its role.</summary>
     public static async Task RemoveAsync(AuthStoreClient store, AuthListing found, string name)
     {
         if (found.Users.Contains(name))

@@ -8,8 +8,8 @@ using Kv.Operator.Clusters.Configuration;
 namespace Kv.Operator.Access.Users;
 
 /// <summary>Writes the Secrets of a standby's KvUsers, so that applications can be deployed before the standby is
-/// promoted to a serving cluster. These KvUsers are reported as ready although their credentials do not work yet, as is
-/// the standby itself, because deployment tools would otherwise wait for them forever.</summary>
+/// promoted. These KvUsers are reported as ready although their credentials do not work yet, as is the standby itself,
+/// because deployment tools would otherwise wait for them forever.</summary>
 internal sealed class StandbyUsers(
     IKubernetesClient client, ClusterLayout layout, AuthMemory memory, UserStatus statuses, TimeProvider clock)
 {
@@ -24,18 +24,15 @@ internal sealed class StandbyUsers(
     /// <summary>The etcd user names that the cluster itself uses, which no KvUser may take.</summary>
     public required HashSet<string> Reserved { get; init; }
 
-    /// <summary>Writes the Secret and the status of a limited number of KvUsers: first the changed users, and then the
-    /// users that have gone unchecked the longest. The KvUsers belong to a standby, a cluster that only replays the
-    /// backups of a source cluster, so no etcd users are created.</summary>
-    /// <returns>True if all changed KvUsers have been handled; false if some are left for the next pass.</returns>
+    /// <summary>Writes the Secret and the status of a limited number of KvUsers: first the changed ones, and then those
+    /// that have gone unchecked the longest.</summary>
+    /// <returns>False if changed KvUsers are left for the next pass.</returns>
     public async Task<bool> RunAsync(IReadOnlyList<V1KvUser> users, CancellationToken token)
     {
         // The status has a digest of the users and permissions that the source cluster has. It is compared with the
         // digest of this site's KvUsers.
         bool matchesSource = layout.Cluster.Status.Standby?.Users == EtcdUser.RightsOf(users).Digest;
 
-        // If several KvUsers ask for one etcd user name, only one of them, the holder, gets it. A user's "input" joins
-        // everything on which its Secret depends, so that a different input shows a change.
         var holders = EtcdUser.HoldersOf(users).ToDictionary(EtcdUser.NameOf, user => user.Name());
         string clusterInput = $"{layout.Cluster.Generation()} {matchesSource} {Issuer.Fingerprint()}";
         string InputOf(V1KvUser user) => $"{UserSecret.WishOf(user)} {holders[EtcdUser.NameOf(user)]} {clusterInput}";
@@ -56,11 +53,10 @@ internal sealed class StandbyUsers(
         return !users.Any(IsChanged);
     }
 
-    /// <summary>Writes the Secret of one KvUser of a standby (a cluster that only replays the backups of a source
-    /// cluster). The KvUser's status then says that it is ready, or names the problem.</summary>
+    /// <summary>Writes one KvUser's Secret, and then reports in its status that it is ready, or names the problem.
+    /// </summary>
     /// <param name="holder">The name of the KvUser that is entitled to the etcd user name.</param>
-    /// <param name="matchesSource">Whether the standby's KvUsers are known to equal those of the source
-    /// cluster.</param>
+    /// <param name="matchesSource">Whether the standby's KvUsers are known to equal those of the source.</param>
     private async Task KeepAsync(V1KvUser user, string holder, bool matchesSource, CancellationToken token)
     {
         string phase = UserStatus.Ready;
@@ -81,11 +77,9 @@ internal sealed class StandbyUsers(
         await statuses.WriteAsync(user, phase, message, add: null, token);
     }
 
-    /// <summary>Writes the credentials Secret of one KvUser of a standby (a cluster that only replays the backups of a
-    /// source cluster), unless the Secret's certificate could log in at the source as another user.</summary>
+    /// <summary>Writes one KvUser's Secret, unless its certificate could log in at the source as another user.
+    /// </summary>
     /// <param name="holder">The name of the KvUser that is entitled to the etcd user name.</param>
-    /// <param name="matchesSource">Whether the standby's KvUsers are known to equal those of the source cluster that it
-    /// follows.</param>
     /// <returns>The message for the KvUser's status.</returns>
     private async Task<string> WriteSecretAsync(
         V1KvUser user, string holder, bool matchesSource, CancellationToken token)

@@ -36,15 +36,11 @@ internal sealed class UserPass(
     /// <summary>The pass that has just revoked the certificates of deleted users.</summary>
     public required RevocationPass Revocations { get; init; }
 
-    /// <summary>Makes the cluster's etcd users match its KvUsers. It deletes the operator's etcd users that no KvUser
-    /// asks for, sets up the new and changed KvUsers, and checks a few unchanged ones again. The work of one call is
-    /// limited.</summary>
-    /// <returns>True if all work is done; false if some users are left to check or to delete in the next
-    /// pass.</returns>
+    /// <summary>Deletes the operator's etcd users that no KvUser asks for, and then checks the KvUsers. The work of one
+    /// call is limited.</summary>
+    /// <returns>False if users are left to check or to delete in the next pass.</returns>
     public async Task<bool> RunAsync(IReadOnlyList<V1KvUser> users, CancellationToken cancellationToken)
     {
-        // If several KvUsers ask for one etcd user name, only one of them, the holder, gets it. A user's "input" joins
-        // the settings on which it depends, so that a different input than at the last check shows a change.
         var holders = EtcdUser.HoldersOf(users).ToDictionary(EtcdUser.NameOf, user => user.Name());
         string clusterInput = $"{layout.Cluster.Generation()} {Enforcement} {Issuer.Fingerprint()} {Revocations.Gap}";
         string InputOf(V1KvUser user) =>
@@ -58,8 +54,7 @@ internal sealed class UserPass(
             .OrderBy(user => memory.Of(user)!.At);
         V1KvUser[] due = [.. changed.Take(ChangedMax), .. dueForRecheck.Take(RecheckedMax)];
 
-        // Swept has the user names that were wanted when unwanted etcd users were last deleted. If the names are still
-        // the same, there is nothing to delete.
+        // If the wanted names are the same as at the last cleanup, there is nothing to delete.
         if (due.Length == 0 && memory.Swept?.SetEquals(holders.Keys) == true)
             return true;
 
@@ -97,8 +92,7 @@ internal sealed class UserPass(
     /// <summary>Sets up one KvUser or reports its problem, and remembers the check, so that later passes can skip the
     /// KvUser while it is unchanged.</summary>
     /// <param name="holder">The name of the KvUser that is entitled to the etcd user name.</param>
-    /// <param name="input">A fingerprint of the settings, which shows whether they changed since the last
-    /// check.</param>
+    /// <param name="input">See <see cref="CheckedUser.Input"/>.</param>
     /// <param name="found">The users and roles that etcd had at the start of the pass.</param>
     private async Task CheckAsync(
         V1KvUser user, string holder, string input, AuthListing found, CancellationToken cancellationToken)
@@ -119,11 +113,8 @@ internal sealed class UserPass(
         }
     }
 
-    /// <summary>Sets up one KvUser. If a problem prevents that, the problem is written to the KvUser's
-    /// status.</summary>
+    /// <summary>Sets up one KvUser, or writes the problem to its status.</summary>
     /// <param name="holder">The name of the KvUser that is entitled to the etcd user name.</param>
-    /// <param name="input">A fingerprint of the settings, which shows whether they changed since the last
-    /// check.</param>
     /// <param name="found">The users and roles that etcd had at the start of the pass.</param>
     /// <returns>The password that the etcd user has; empty if it has none, null if the user is not ready.</returns>
     private async Task<string?> KeepOrReportAsync(
@@ -156,8 +147,6 @@ internal sealed class UserPass(
     /// <summary>Writes a KvUser's Secret, then its etcd user, and then its status. Returns the user's password, which
     /// is empty if the user has none.</summary>
     /// <param name="holder">The name of the KvUser that is entitled to the etcd user name.</param>
-    /// <param name="input">A fingerprint of the settings, which shows whether they changed since the last
-    /// check.</param>
     /// <param name="found">The users and roles that etcd had at the start of the pass.</param>
     private async Task<string> KeepAsync(
         V1KvUser user, string holder, string input, AuthListing found, CancellationToken cancellationToken)

@@ -56,7 +56,7 @@ internal sealed partial class UserSecret(
         user.Spec.Login is { } login ? login == UserLoginKind.Password : !NeedsCertificate || _hadPassword;
 
     /// <summary>Returns a text that changes whenever the KvUser's spec changes, or an annotation requests new
-    /// credentials. The caller compares the text to find the KvUsers that need another check.</summary>
+    /// credentials, so that the KvUser is checked again.</summary>
     public static string WishOf(V1KvUser user) =>
         $"{user.Generation()} {string.Join(' ', RenewalAnnotations.Select(request => user.GetAnnotation(request)))}";
 
@@ -84,8 +84,8 @@ internal sealed partial class UserSecret(
         }
     }
 
-    /// <summary>Whether a Secret with the name that the KvUser wants exists, and belongs to something else. The result
-    /// is false if the operator may not read that Secret.</summary>
+    /// <summary>Whether the Secret that the KvUser wants exists, and belongs to something else; false if the operator
+    /// may not read it.</summary>
     public static async Task<bool> IsTakenAsync(IKubernetesClient client, V1KvUser user, CancellationToken token)
     {
         try
@@ -211,9 +211,8 @@ internal sealed partial class UserSecret(
 
     private static string IdOf(V1KvUser user) => $"{user.Namespace()}/{user.Name()}";
 
-    /// <summary>Reads the KvUser's Secret, and returns null if it does not exist. If a backup tool has copied the
-    /// Secret from another namespace, the copy is first emptied of the original's credentials and assigned to this
-    /// KvUser.</summary>
+    /// <summary>Reads the KvUser's Secret; null if it does not exist. A backup tool's copy from another namespace is
+    /// first taken over by <see cref="TryTakeCopy"/>.</summary>
     private static Task<V1Secret?> ReadAsync(
         IKubernetesClient client, V1KvUser user, CancellationToken cancellationToken) =>
         client.ModifyAsync<V1Secret>(

@@ -8,8 +8,7 @@ using Kv.Operator.Clusters.Status;
 
 namespace Kv.Operator.Access.Users;
 
-/// <summary>Writes the status of a KvUser, unless the status is unchanged. A new status with a problem is also
-/// published as a warning event.</summary>
+/// <summary>Writes the status of a KvUser, unless it is unchanged.</summary>
 public sealed class UserStatus(IKubernetesClient client, ISnapshotEvents events, TimeProvider clock)
 {
     public const string Ready = UserPhases.Ready;
@@ -18,8 +17,8 @@ public sealed class UserStatus(IKubernetesClient client, ISnapshotEvents events,
     public static string DescribeRefusal(KubernetesException refused) =>
         $"The API server rejected a request for the Secret: {refused.Status.Message}";
 
-    /// <summary>Writes a KvUser's phase, its message and the matching conditions, unless the status would stay the
-    /// same. A phase other than Ready or Pending is a problem, and is also published as a warning event.</summary>
+    /// <summary>Writes the phase, the message and the conditions. A new status whose phase is neither Ready nor Pending
+    /// is also published as a warning event.</summary>
     /// <param name="add">Sets further fields of the status; null if there are none.</param>
     public async Task WriteAsync(
         V1KvUser user, string phase, string message, Action<KvUserStatus>? add, CancellationToken cancellationToken)
