@@ -74,6 +74,8 @@ internal sealed class ApiConnections(KubernetesClientConfiguration config) : IDi
         sockets.UseCookies = false;
         sockets.ActivityHeadersPropagator = null;
         sockets.SslOptions.CertificateChainPolicy = ChainPolicies.TrustingSystem();
+        if (config.Proxy is not null)
+            sockets.Proxy = new WebProxy(config.Proxy);
 
         // We verify the server's certificate ourselves, because the check of KubernetesClient would also trust the
         // system's roots, and would never reread the CA file.

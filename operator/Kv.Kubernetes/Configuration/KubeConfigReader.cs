@@ -21,7 +21,7 @@ internal static class KubeConfigReader
     public static KubernetesClientConfiguration Read(string[] paths, TimeProvider time)
     {
         K8SConfiguration config = CurrentContextOf(paths);
-        UserCredentials user = config.Users.SingleOrDefault()?.UserCredentials ?? new();
+        KubeConfigUser user = UserOf(config);
         if (user.AuthProvider is not null)
         {
             throw new KubeConfigException(
@@ -33,20 +33,61 @@ internal static class KubeConfigReader
             exec.Arguments = [.. arguments.Select(Quoted)];
 
         Settings first = Build(config);
-        List<(string, string)> impersonation =
-            [.. (user.ImpersonateGroups ?? []).Select(group => ("Impersonate-Group", group))];
-        if (!string.IsNullOrEmpty(user.Impersonate))
-            impersonation.Add(("Impersonate-User", user.Impersonate));
         return KubernetesClientConfiguration.Of(first) with
         {
             Authorities = first.SslCaCerts is null ? null : AuthoritiesOf(config),
-            Impersonation = impersonation,
-
-            // A login program runs again only once the server has rejected its credentials.
-            Credential = user.ExternalExecution is null
-                ? RenewedCredential.OfFiles(_ => Task.FromResult(Build(config)), time)
-                : new((last, _) => Task.FromResult((last is null ? first : Build(config), TimeSpan.MaxValue)), time),
+            Proxy = ProxyOf(ClusterOf(config)),
+            Impersonation = [.. ImpersonationOf(user)],
+            Credential = CredentialOf(config, first, time),
         };
+    }
+
+    private static KubeConfigUser UserOf(K8SConfiguration config) =>
+        config.Users.SingleOrDefault()?.UserCredentials as KubeConfigUser ?? new();
+
+    private static KubeConfigCluster ClusterOf(K8SConfiguration config) =>
+        (KubeConfigCluster)config.Clusters.Single().ClusterEndpoint;
+
+    private static RenewedCredential CredentialOf(K8SConfiguration config, Settings first, TimeProvider time)
+    {
+        if (UserOf(config).ExternalExecution is null)
+            return RenewedCredential.OfFiles(_ => Task.FromResult(Build(config)), time);
+
+        // A login program runs again only once the server has rejected its credentials.
+        return new RenewedCredential(LogInAsync, time);
+
+        Task<(Settings, TimeSpan)> LogInAsync(Settings? rejected, CancellationToken _)
+        {
+            Settings next = rejected is null ? first : Build(config);
+            return Task.FromResult((next, TimeSpan.MaxValue));
+        }
+    }
+
+    private static Uri? ProxyOf(KubeConfigCluster cluster)
+    {
+        if (string.IsNullOrEmpty(cluster.ProxyUrl))
+            return null;
+
+        // The message does not quote the URL, because it may contain a password.
+        bool isUrl = Uri.TryCreate(cluster.ProxyUrl, UriKind.Absolute, out Uri? proxy);
+        return isUrl && proxy?.Scheme is "http" or "https" or "socks5"
+            ? proxy
+            : throw new KubeConfigException("The kubeconfig's proxy-url must be an http, https or socks5 URL.");
+    }
+
+    private static IEnumerable<(string, string)> ImpersonationOf(KubeConfigUser user)
+    {
+        if (!string.IsNullOrEmpty(user.Impersonate))
+            yield return ("Impersonate-User", user.Impersonate);
+        if (!string.IsNullOrEmpty(user.ImpersonateUid))
+            yield return ("Impersonate-Uid", user.ImpersonateUid);
+        foreach (string group in user.ImpersonateGroups ?? [])
+            yield return ("Impersonate-Group", group);
+        foreach ((string key, List<string>? values) in user.ImpersonateExtra ?? [])
+        {
+            foreach (string value in values ?? [])
+                yield return ($"Impersonate-Extra-{Uri.EscapeDataString(key)}", value);
+        }
     }
 
     private static K8SConfiguration CurrentContextOf(string[] paths)
@@ -80,16 +121,33 @@ internal static class KubeConfigReader
     /// </summary>
     private static K8SConfiguration Load(string path) => Guarded(path, () =>
     {
-        IDeserializer yaml = new DeserializerBuilder().IgnoreUnmatchedProperties().Build();
+        IDeserializer yaml = new DeserializerBuilder()
+            .IgnoreUnmatchedProperties()
+            .WithTypeMapping<ClusterEndpoint, KubeConfigCluster>()
+            .WithTypeMapping<UserCredentials, KubeConfigUser>()
+            .WithAttributeOverride<UserCredentials>(user => user.ImpersonateUserExtra, new YamlIgnoreAttribute())
+            .Build();
         K8SConfiguration file = yaml.Deserialize<K8SConfiguration?>(File.ReadAllText(path)) ?? new();
         file.FileName = Path.GetFullPath(path);
+        foreach (var user in (file.Users ?? []).Select(each => each.UserCredentials).OfType<KubeConfigUser>())
+            ResolvePaths(user, Path.GetDirectoryName(file.FileName)!);
         return file;
     });
+
+    /// <summary>As with kubectl, a path is relative to its kubeconfig, and a program without a directory is looked up
+    /// in PATH.</summary>
+    private static void ResolvePaths(KubeConfigUser user, string folder)
+    {
+        if (!string.IsNullOrEmpty(user.TokenFile))
+            user.TokenFile = Path.Combine(folder, user.TokenFile);
+        if (user.ExternalExecution is { Command: { } command } exec && Path.GetFileName(command) != command)
+            exec.Command = Path.Combine(folder, command);
+    }
 
     /// <summary>The CA's text is taken as it is written, because its hash identifies the Kubernetes cluster.</summary>
     private static TrustRoots AuthoritiesOf(K8SConfiguration config)
     {
-        ClusterEndpoint cluster = config.Clusters.Single().ClusterEndpoint;
+        KubeConfigCluster cluster = ClusterOf(config);
         return string.IsNullOrEmpty(cluster.CertificateAuthorityData)
             ? TrustRoots.OfFile(Path.Combine(Path.GetDirectoryName(config.FileName)!, cluster.CertificateAuthority))
             : TrustRoots.OfPem(Convert.FromBase64String(cluster.CertificateAuthorityData));
@@ -97,6 +155,13 @@ internal static class KubeConfigReader
 
     private static Settings Build(K8SConfiguration config) => Guarded(config.FileName, () =>
     {
+        // As in client-go, the token file wins over the inline token, because it is more recent.
+        if (UserOf(config) is { TokenFile: { Length: > 0 } path } user)
+        {
+            string token = File.ReadAllText(path).Trim();
+            user.Token = token.Length > 0 ? token : throw new KubeConfigException($"The token file {path} is empty.");
+        }
+
         var settings = Settings.BuildConfigFromConfigObject(config);
         settings.TokenProvider = null; // It would keep a token that the server has rejected.
         settings.ClientCertificateData ??= DataOf(settings.ClientCertificateFilePath);

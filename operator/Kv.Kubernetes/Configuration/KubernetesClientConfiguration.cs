@@ -21,6 +21,9 @@ public sealed record KubernetesClientConfiguration
     /// <summary>The name expected in the server's certificate, if it differs from the host name.</summary>
     public string? TlsServerName { get; init; }
 
+    /// <summary>If this is null, variables such as HTTPS_PROXY name the proxy.</summary>
+    public Uri? Proxy { get; init; }
+
     internal RenewedCredential Credential { get; init; } = RenewedCredential.Anonymous;
 
     /// <summary>Headers that make requests run as another user.</summary>

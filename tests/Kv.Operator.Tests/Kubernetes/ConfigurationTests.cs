@@ -92,15 +92,35 @@ public sealed class ConfigurationTests : IDisposable
               cluster: {server: "https://10.1.2.3:6443/base", tls-server-name: kube, insecure-skip-tls-verify: true}
             users:
             - name: u
-              user: {token: t, as: jane, as-groups: [a, b]}
+              user: {token: t, as: jane, as-uid: 7, as-groups: [a, b], as-user-extra: {x/y: [c, d]}}
             """);
 
         Assert.Equal("https://10.1.2.3:6443/base/", config.Host.ToString());
         Assert.Equal(("team", "kube", true), (config.Namespace, config.TlsServerName, config.SkipTlsVerify));
         Assert.Equal("Bearer t", await HeaderAsync(config));
         Assert.Equal(
-            [("Impersonate-Group", "a"), ("Impersonate-Group", "b"), ("Impersonate-User", "jane")],
+            [
+                ("Impersonate-User", "jane"), ("Impersonate-Uid", "7"),
+                ("Impersonate-Group", "a"), ("Impersonate-Group", "b"),
+                ("Impersonate-Extra-x%2Fy", "c"), ("Impersonate-Extra-x%2Fy", "d"),
+            ],
             config.Impersonation);
+    }
+
+    [Theory]
+    [InlineData("{tokenFile: token}")]
+    [InlineData("{tokenFile: token, token: older}")]
+    public async Task A_token_file_beside_the_kubeconfig_is_reloaded(string user)
+    {
+        Write("token", "first\n");
+        var config = Read(Simple(user));
+        Assert.Equal("Bearer first", await HeaderAsync(config));
+
+        Write("token", ""); // the file is being replaced
+        _time.Advance(TimeSpan.FromMinutes(1));
+        Assert.Equal("Bearer first", await HeaderAsync(config));
+        Write("token", "second");
+        Assert.Equal("Bearer second", await HeaderAsync(config));
     }
 
     [Fact]
@@ -160,7 +180,7 @@ public sealed class ConfigurationTests : IDisposable
     [Theory]
     [InlineData("{auth-provider: {name: gcp}}", "Use an exec plugin")]
     [InlineData("{client-certificate-data: aaaa}", "u does not have appropriate auth credentials")]
-    [InlineData("{tokenFile: token}", "u does not have appropriate auth credentials")]
+    [InlineData("{tokenFile: gone.token}", "gone.token")]
     [InlineData("{client-certificate: gone.crt, client-key: gone.key}", "gone.crt")]
     [InlineData("{exec: {apiVersion: client.authentication.k8s.io/v1}}", "must include a command")]
     [InlineData("{exec: {apiVersion: client.authentication.k8s.io/v1, command: no-such-plugin}}", "no-such-plugin")]
@@ -176,6 +196,7 @@ public sealed class ConfigurationTests : IDisposable
     [InlineData("{server: 'https://x', certificate-authority-data: '!'}", "Base-64")]
     [InlineData("{server: 'https://x', certificate-authority-data: YWJj}", "no certificate")]
     [InlineData("{server: 'https://x', certificate-authority: gone.crt}", "gone.crt")]
+    [InlineData("{server: 'https://x', proxy-url: 'proxy:3128'}", "proxy-url must be")]
     public void Invalid_cluster_settings_are_reported(string cluster, string expected)
     {
         var refusal = Assert.Throws<KubeConfigException>(() => Read(Simple("{token: t}", cluster)));
@@ -194,8 +215,7 @@ public sealed class ConfigurationTests : IDisposable
             echo '"status":{"token":"'$n'"}}'
             """);
         const string Version = "client.authentication.k8s.io/v1beta1";
-        var config = Read(Simple(
-            $"{{exec: {{apiVersion: {Version}, command: '{PathOf("plugin")}', env: null}}}}"));
+        var config = Read(Simple($"{{exec: {{apiVersion: {Version}, command: ./plugin, env: null}}}}"));
 
         var first = await config.Credential.GetAsync(default);
         _time.Advance(TimeSpan.FromDays(300));

@@ -32,6 +32,24 @@ public sealed class TransportTests
     }
 
     [Fact]
+    public async Task A_request_goes_through_the_proxy_of_the_kubeconfig()
+    {
+        await using var target = await ClientFixture.StartAsync();
+        await using var proxy = await ClientFixture.StartAsync();
+        proxy.Server.On($"GET {Pod}", Answers.Json(Answers.Pod("a", "1")));
+        using var folder = new TempDirectory();
+        File.WriteAllText(folder["config"], ConfigurationTests.Simple(
+            "{token: t, as: jane, as-uid: 7}", $"{{server: '{target.Server.Url}', proxy-url: '{proxy.Server.Url}'}}"));
+        using var client = new KubernetesApiClient(
+            KubernetesClientConfiguration.BuildConfigFromConfigFile(folder["config"]), proxy.Metrics);
+
+        Assert.NotNull(await client.GetAsync<V1Pod>("a", "n"));
+
+        Assert.Equal("7", proxy.Server.Requests.Single().Header("Impersonate-Uid"));
+        Assert.Empty(target.Server.Requests);
+    }
+
+    [Fact]
     public async Task An_endless_error_in_an_unknown_charset_is_cut_short()
     {
         await using var fixture = await ClientFixture.StartAsync();
