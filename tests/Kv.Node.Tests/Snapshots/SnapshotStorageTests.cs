@@ -29,11 +29,14 @@ public sealed class SnapshotStorageTests : IDisposable
         Assert.Equal(["one.db", "one.db.label"], Names());
     }
 
-    [Fact]
-    public async Task The_label_of_an_earlier_release_is_read()
+    [Theory]
+    [InlineData("")]
+    [InlineData("\uFEFF")]
+    public async Task The_label_of_an_earlier_release_is_read(string byteOrderMark)
     {
         await PutAsync(Content, "me");
-        await File.WriteAllTextAsync(File1 + ".label", """{"OwnerUid":"old","Sha256":"ab","Revision":9,"Size":12}""");
+        await File.WriteAllTextAsync(
+            File1 + ".label", byteOrderMark + """{"OwnerUid":"old","Sha256":"ab","Revision":9,"Size":12}""");
 
         Assert.Equal(new SnapshotLabel("old", "ab", 9, 12), (await Storage.GetAsync(CancellationToken.None)).Label);
     }

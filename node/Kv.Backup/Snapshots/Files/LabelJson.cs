@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
@@ -14,13 +13,14 @@ internal sealed partial class LabelJson : JsonSerializerContext
         : JsonSerializer.SerializeToUtf8Bytes(label, Default.SnapshotLabel);
 
     /// <exception cref="JsonException">The text is not a label.</exception>
-    public static SnapshotLabel? Read(ReadOnlySpan<byte> json)
+    public static SnapshotLabel? Read(ArraySegment<byte> json)
     {
-        if (json.StartsWith(Encoding.UTF8.Preamble))
-            json = json[Encoding.UTF8.Preamble.Length..];
-        return JsonSerializer.Deserialize(json, Default.UnconfirmedLabel)?.Unconfirmed is { } nested
+        // Unlike the overloads for bytes, the one for a stream skips a byte order mark.
+        using var stream = new MemoryStream([.. json]);
+        using var document = JsonDocument.Parse(stream);
+        return document.Deserialize(Default.UnconfirmedLabel)?.Unconfirmed is { } nested
             ? nested with { IsUnconfirmed = true }
-            : JsonSerializer.Deserialize(json, Default.SnapshotLabel);
+            : document.Deserialize(Default.SnapshotLabel);
     }
 }
 
