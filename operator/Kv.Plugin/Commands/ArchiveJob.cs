@@ -49,8 +49,6 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
     private long _scratchBytes =
         ((cluster.Members.Max(each => each.Number(MemberField.DbSize)) ?? 0) / 4 * 5) + (256L << 20);
 
-    public string Command => command;
-
     public ClusterView Cluster => cluster;
 
     // The dry run of a restore prints only a moment. It needs no encryption, and so works with earlier images too.
@@ -149,8 +147,7 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
 
     /// <summary>Runs the Job to its end. The Job is then deleted, because its arguments can name a key.</summary>
     /// <param name="isComplete">Returns whether a log contains the whole result.</param>
-    /// <returns>The Job's log, and the cause if the log is incomplete. The cause is null after a success.</returns>
-    public async Task<(string Log, JobError? Failure)> RunAsync(string[] flags, Func<string, bool> isComplete)
+    public async Task<JobOutcome> RunAsync(string[] flags, Func<string, bool> isComplete)
     {
         // A Job that writes is not retried, because a repeated undo would report its own writes as conflicts.
         bool writes = flags.Any(flag => flag.StartsWith("--apply=", StringComparison.Ordinal));
@@ -159,14 +156,14 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
             if (await TryRunAsync(flags, isComplete) is { } result)
                 return result;
             if (writes || attempt == AttemptsMax)
-                return ("", new JobError("its pod was evicted or deleted"));
+                return new JobOutcome("", new JobError("its pod was evicted or deleted"));
             Screen.Note("The Job's pod was evicted or deleted. Trying again.");
         }
     }
 
     /// <summary>Runs the Job once. If the namespace refuses the Job's pod, this tries again with fewer resources.
     /// Returns null if the pod was evicted or deleted.</summary>
-    private async Task<(string Log, JobError? Failure)?> TryRunAsync(string[] flags, Func<string, bool> isComplete)
+    private async Task<JobOutcome?> TryRunAsync(string[] flags, Func<string, bool> isComplete)
     {
         using ECDiffieHellman key = EncryptedLog.CreateKey();
         string name = (await run.Kubectl.CreateAsync(Build(flags, PrintsData ? key : null))).Name();
@@ -229,8 +226,7 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
         throw new PluginException($"the pod of job/{name} has not started within --wait-minutes");
     }
 
-    private async Task<(string Log, JobError? Failure)?> FinishAsync(
-        string name, ECDiffieHellman key, Func<string, bool> isComplete)
+    private async Task<JobOutcome?> FinishAsync(string name, ECDiffieHellman key, Func<string, bool> isComplete)
     {
         JsonNode? pod = await WaitForEndAsync(name);
         if (pod is null || WasTakenAway(pod))
@@ -244,7 +240,9 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
         }
 
         output = EncryptedLog.Decrypt(output, key);
-        return (output, isComplete(output) ? null : ErrorOf(EndOf(pod), output, key));
+        JsonNode? ended = EndOf(pod);
+        JobError? failure = isComplete(output) ? null : ErrorOf(ended, output, key);
+        return new JobOutcome(output, failure) { ExitCode = ended.Number("exitCode") ?? 0 };
     }
 
     /// <param name="ended">The state of the Job's container, which has the termination message.</param>

@@ -30,20 +30,18 @@ internal sealed record ArchiveListing(string[] Lines, int ExitCode)
         ArchiveJob job, string[] flags, Func<string, bool> isResult, EarlierArchive? earlier = null)
     {
         Screen.Note($"Replaying {earlier?.Title ?? "the archive"} in a Job.");
-        (string log, JobError? failure) = await job.RunAsync(flags, each => LinesOf(each).Any(isResult));
-        if (failure is not null)
-        {
-            bool isUnknownCommand = failure.Text.Contains($"\"{job.Command}\"", StringComparison.Ordinal);
-            throw new PluginException(isUnknownCommand
-                ? $"the image of {job.Cluster.Name} has no {job.Command} command. Upgrade the cluster"
-                : earlier?.Explain(failure) ?? $"the Job has failed: {failure}");
-        }
+        JobOutcome outcome = await job.RunAsync(flags, each => LinesOf(each).Any(isResult));
+        if (outcome.Failure is { } failure)
+            throw new PluginException(earlier?.Explain(failure) ?? $"the Job has failed: {failure}");
 
-        string[] notes = [.. LinesOf(log).Where(each => !isResult(each))];
-        foreach (string note in notes)
+        string[] lines = LinesOf(outcome.Log);
+        foreach (string note in lines.Where(each => !isResult(each)))
             Screen.Note(note);
-        bool hasFailed = notes.Any(each => each.StartsWith("Error:", StringComparison.Ordinal));
-        return new ArchiveListing([.. LinesOf(log).Where(isResult)], hasFailed ? 1 : 0);
+
+        // The command explains its own failures, which have the code 1, but it cannot explain why it was killed.
+        if (outcome.ExitCode > 1)
+            Screen.Note($"The Job has ended with exit code {outcome.ExitCode}, so the list may be incomplete.");
+        return new ArchiveListing([.. lines.Where(isResult)], outcome.ExitCode == 0 ? 0 : 1);
     }
 
     private static string[] LinesOf(string log) =>

@@ -177,12 +177,27 @@ public sealed class EarlierArchiveTests : IDisposable
     public async Task Lost_writes_that_cannot_be_listed_fail_and_lead_on_to_the_later_lives()
     {
         const string Advice = "To list them, pass --cluster-id=a2 --after-revision=7.";
-        Finish(1, $"{Advice}\n[]\nError: the writes of the cluster a cannot be listed without its log");
+        Finish(1, $"{Advice}\n[]\nError: the writes of the cluster a cannot be listed without its log", 1);
 
         (int code, _, string error) = await _kubectl.RunPluginAsync("lost-writes west -o json");
 
         Assert.Equal(1, code);
         Assert.Contains(Advice, error, Ordinal);
+    }
+
+    [Theory]
+    [InlineData("Error: only a note", 0, 0, "only a note")]
+    [InlineData("The archive is damaged.", 1, 1, "is damaged")]
+    [InlineData("", 137, 1, "exit code 137, so the list may be incomplete")]
+    public async Task The_exit_code_of_the_Job_decides_whether_a_list_is_complete(
+        string note, int codeOfJob, int expected, string shown)
+    {
+        Finish(1, $"[]\n{note}", codeOfJob);
+
+        (int code, _, string error) = await _kubectl.RunPluginAsync("lost-writes west -o json");
+
+        Assert.Equal(expected, code);
+        Assert.Contains(shown, error, Ordinal);
     }
 
     [Fact]
@@ -303,9 +318,13 @@ public sealed class EarlierArchiveTests : IDisposable
         _kubectl.Write("cluster", cluster.ToJsonString());
     }
 
-    private void Finish(int job, string log)
+    private void Finish(int job, string log, int exitCode = 0)
     {
-        _kubectl.Write($"pods{job}", """{"items":[{"status":{"phase":"Succeeded"}}]}""");
+        JsonObject container = JsonPaths.Nest("state.terminated.exitCode", exitCode);
+        container["name"] = "archiver";
+        string phase = exitCode == 0 ? "Succeeded" : "Failed";
+        _kubectl.Write(
+            $"pods{job}", $$"""{"items":[{"status":{"phase":"{{phase}}","containerStatuses":[{{container}}] } }]}""");
         _kubectl.Write($"log{job}", log);
     }
 
