@@ -42,7 +42,8 @@ public sealed class DataHistoryTests
         await pair.UntilAsync(() => SitePair.ReasonOf(pair.Standby, "Following") == "OtherCluster");
 
         Assert.Contains("restore timeline 1 at the source", SitePair.MessageOf(pair.Standby, "Following"), Ordinal);
-        Assert.StartsWith("The standby can be promoted", SitePair.MessageOf(pair.Standby, "Promotable"), Ordinal);
+        Assert.Contains(
+            pair.Standby.Cluster!.Status.Conditions!, each => each is { Type: "Promotable", Status: "True" });
     }
 
     [Fact]

@@ -162,6 +162,7 @@ public sealed class PromotableTests
         await pair.UntilAsync(() => SitePair.MessageOf(pair.Standby, Promotable).Contains(warning, Ordinal));
 
         Assert.Equal("WithWarnings", SitePair.ReasonOf(pair.Standby, Promotable));
+        Assert.DoesNotContain("can be promoted", SitePair.MessageOf(pair.Standby, Promotable), Ordinal);
         Assert.False(pair.Source.Archive!.IsReplaced);
 
         await pair.AskAsync(PromotionMode.Forced, confirms: false);

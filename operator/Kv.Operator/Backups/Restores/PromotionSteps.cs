@@ -21,7 +21,6 @@ internal static class PromotionSteps
     public const string MemberUntried = Reasons.MemberUntried;
     public const string ArchiveUntried = Reasons.ArchiveUntried;
 
-    public const string CanBePromoted = "The standby can be promoted.";
     public const string TrialsBegin =
         "The operator checks again whether this site is ready for the switchover. The source does not change yet.";
 

@@ -66,7 +66,7 @@ internal sealed record StoredStandby
             FollowingMessage = following?.Message ?? "",
             Promotability = PromotabilityOf(promotable),
             PromotabilityMessage = promotable?.Message ?? "",
-            Reservations = ReservationsOf(promotable),
+            Reservations = promotable?.Reason == Reasons.Prepared ? null : promotable?.Message,
             FollowingWarning = following?.Status == "True" || isRepeated ? null : following?.Message,
         };
     }
@@ -79,8 +79,4 @@ internal sealed record StoredStandby
         { Reason: PromotionSteps.MemberUntried or PromotionSteps.ArchiveUntried } => Promotability.AwaitsTrials,
         _ => Promotability.NotReady,
     };
-
-    private static string? ReservationsOf(V1Condition? promotable) => promotable?.Reason == Reasons.Prepared
-        ? null
-        : promotable?.Message?.Replace($"{PromotionSteps.CanBePromoted} ", "", StringComparison.Ordinal);
 }

@@ -60,8 +60,10 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
             return Assessment.False(problems[0].Reason, string.Join(' ', messages));
         }
 
-        string reason = warnings.Count > 0 ? "WithWarnings" : Reasons.Prepared;
-        return Assessment.True(reason, string.Join(' ', warnings.Prepend(PromotionSteps.CanBePromoted)));
+        // A promotion's plan quotes every message but that of Prepared as a warning.
+        return warnings.Count > 0
+            ? Assessment.True("WithWarnings", string.Join(' ', warnings))
+            : Assessment.True(Reasons.Prepared, "The standby can be promoted.");
     }
 
     /// <summary>Returns the obstacles to promoting a standby that need no request to find: missing or damaged data, a
