@@ -12,6 +12,10 @@ public sealed class DeletionProtection
 {
     public const string ConditionType = ConditionTypes.DeletionProtected;
 
+    /// <summary>The policy's answer to the test annotation. The API server tells one policy's denial from another's
+    /// only in the message, so this text serves as a code, and must stay the same in all releases.</summary>
+    internal const string DenialCode = "deletion protection is enforced";
+
     private static readonly TimeSpan WhileEnforced = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan WhileMissing = TimeSpan.FromSeconds(15);
 
@@ -38,9 +42,6 @@ public sealed class DeletionProtection
         return isEnforced;
     }
 
-    /// <summary>Whether the admission policy that protects KvClusters from deletion is active. That policy also rejects
-    /// a test annotation, so this method tries to set that annotation in a dry run, and looks for the policy's message
-    /// in the error.</summary>
     private static async Task<bool> IsRejectedAsync(
         IKubernetesClient client, V1KvCluster cluster, CancellationToken cancellationToken)
     {
@@ -58,7 +59,7 @@ public sealed class DeletionProtection
         }
         catch (KubernetesException exception) when (exception.IsRefusal || exception.IsServerFault)
         {
-            return exception.Message.Contains("deletion protection is enforced", StringComparison.Ordinal);
+            return exception.Message.Contains(DenialCode, StringComparison.Ordinal);
         }
     }
 }
