@@ -89,9 +89,6 @@ public sealed class DamagePageTests : PageTest
             V1KvCluster before = await cluster.GetAsync();
             page.Placeholders["ID"] = before.Status.Members!.Single(line => line.Name == member).Id!;
             await page.Open("No majority", from: "member list").RepeatAsync("member remove");
-            await cluster.UntilAsync(
-                $"replace {member}",
-                now => now.Status.Members!.Any(line => line.Name == member && line.Phase == "Replacing"));
         }
 
         await page.RunAsync("alarm disarm");

@@ -30,7 +30,12 @@ public static class RepairRules
     private static ClusterAction Repair(PlanContext context, MemberContext member)
     {
         if (member.Entry is null)
-            return Replace(member, BadData, "It was removed from the member list, but not by the operator.");
+        {
+            // The person who removed the member may have chosen the wrong one, so a volume with its data is retained.
+            ReplacementCause cause = member.HasData ? Unhealthy : BadData;
+            return Replace(member, cause, "It was removed from the member list, but not by the operator.");
+        }
+
         if (member.IsLearner)
             return new ClusterAction.EnterPhase(member.Name, MemberPhase.Joining, "It is still a learner.");
         if (!member.HasData)
