@@ -8,13 +8,13 @@ namespace Kv.Interop.Tests.Tls.Hierarchies;
 /// the first seed. All seeds together make 5,000 hierarchies.</summary>
 public sealed class HierarchyTests(ITestOutputHelper output)
 {
-    private const int HierarchiesPerSeed = 250;
+    private const int HierarchiesPerSeed = 100;
 
     // A member that gives up a slow dial seems to refuse. An acceptance is certain, so only refusals are tried again.
     private const int RetriesMax = 40;
 
     [Theory]
-    [Seeds(20, Few = 1)]
+    [Seeds(50, Few = 1)]
     public async Task KvNode_and_etcd_give_the_same_verdict_on_clients_peers_and_servers(int seed)
     {
         var random = new Random(seed);
