@@ -17,9 +17,6 @@ public sealed class KubernetesAttribute(string which) : Attribute, ITraitAttribu
     /// <summary>Runs with real kubelets on the cluster from <c>tests/tools/cluster.sh</c>.</summary>
     public const string Real = "real";
 
-    /// <summary>Runs with the sandbox's kubelet. <c>tests/run.sh --all</c> runs it with real ones too.</summary>
-    public const string RealInAll = "real-in-all";
-
     /// <summary>Runs only on the sandbox; for individual tests in a class marked Both.</summary>
     public const string Sandbox = "sandbox";
 

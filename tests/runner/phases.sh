@@ -154,7 +154,7 @@ phase_more_control_plane() {
 # A sequence of all tasks with two sites takes 20 to 40 minutes, which is over the usual limit for one test.
 phase_more_real_nodes() {
     local hang_seconds=${KV_HANG_SECONDS:-3600}
-    run_on_real_nodes -filter '/[(Tier=all)&(Kubernetes=real)]' -filter '/[Kubernetes=real-in-all]'
+    run_on_real_nodes -filter '/[(Tier=all)&(Kubernetes=real)]'
 }
 
 # OpenShift assigns user IDs like this one.

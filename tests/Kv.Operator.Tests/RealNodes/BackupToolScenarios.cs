@@ -13,7 +13,6 @@ using Kv.Testing;
 namespace Kv.Operator.Tests.RealNodes;
 
 /// <summary>Backups of a cluster whose objects are lost, restored or applied again.</summary>
-[Kubernetes(KubernetesAttribute.RealInAll)]
 public abstract class BackupToolScenario : RealNodeTest
 {
     private protected static readonly ByteString Key = ByteString.CopyFromUtf8("kept");
@@ -134,7 +133,6 @@ public sealed class RestoredSnapshotScenarios : BackupToolScenario
     }
 }
 
-[OutsideGate("ForeignBackupTests simulates this.")]
 public sealed class EmptyClusterScenarios : BackupToolScenario
 {
     [Fact]
@@ -171,7 +169,6 @@ public sealed class EmptyClusterScenarios : BackupToolScenario
     }
 }
 
-[OutsideGate("DestinationTests simulates the rules for destinations.")]
 public sealed class BucketInUseScenarios : BackupToolScenario
 {
     [Fact]
@@ -189,7 +186,6 @@ public sealed class BucketInUseScenarios : BackupToolScenario
     }
 }
 
-[OutsideGate("CloudDestinationTests simulates the Jobs, and EncryptionTests runs the program.")]
 public sealed class SecondDestinationScenarios : BackupToolScenario
 {
     [Fact]

@@ -14,7 +14,6 @@ namespace Kv.Operator.Tests.RealNodes;
 
 /// <summary>Follows docs/migrate/bitnami.md, from a StatefulSet of real etcd with the names, Secrets and tokens of that
 /// chart.</summary>
-[OutsideGate("The gate adopts one real etcd, and AdoptionTests simulates the other cases.")]
 public sealed class BitnamiTests(ITestOutputHelper output) : RealNodeTest
 {
     private const string Password = "from-the-chart";

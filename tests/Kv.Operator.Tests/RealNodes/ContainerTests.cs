@@ -20,7 +20,6 @@ public sealed class ContainerTests : RealNodeTest
     private static readonly TimeSpan Reaction = TimeSpan.FromSeconds(20);
 
     [RealFact]
-    [OutsideGate("SimulationTests kills members, and RepairTests checks that they keep their volumes.")]
     public async Task An_OOM_kill_costs_no_write_and_no_volume()
     {
         await using ScenarioCluster cluster = await CreateAsync(3, spec => spec.Resources = MemoryLimit("128Mi"));

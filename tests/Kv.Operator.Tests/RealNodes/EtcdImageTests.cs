@@ -8,7 +8,6 @@ using Kv.Testing;
 namespace Kv.Operator.Tests.RealNodes;
 
 /// <summary>Containers that were written for etcd's image, with only the image changed.</summary>
-[OutsideGate("EtcdNameTests runs the program under the names of etcd.")]
 public sealed class EtcdImageTests : RealNodeTest
 {
     private const string Image = "localhost/kvoperator/kv-node:3.7.1";

@@ -4,7 +4,6 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
-[OutsideGate("GoldenTests checks the policy, and ReadmeTests scales a cluster behind one.")]
 public sealed class NetworkPolicyTests : RealNodeTest
 {
     private static readonly int[] Ports = [2379, 2380, 2381];

@@ -88,7 +88,6 @@ public sealed class ReadmeTests : IAsyncLifetime
     }
 
     [RealFact]
-    [OutsideGate("The test of the documented commands lets the same outsider try the cluster of the chart.")]
     public async Task A_cluster_with_only_a_name_tells_another_namespace_nothing()
     {
         const string Manifests = """

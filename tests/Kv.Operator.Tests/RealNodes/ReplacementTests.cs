@@ -8,7 +8,6 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
-[OutsideGate("StrandedVolumeTests simulates this, and WholeLifeTests loses a real node.")]
 public sealed class ReplacementTests : RealNodeTest
 {
     // The operator waits five minutes for a deleted node to return. This makes the wait look finished.

@@ -9,8 +9,6 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
-[Kubernetes(KubernetesAttribute.RealInAll)]
-[OutsideGate("ResumeTests and LifecycleTests simulate a cluster that is deleted and applied again.")]
 public sealed class ResumeScenarios : RealNodeTest
 {
     [Fact]

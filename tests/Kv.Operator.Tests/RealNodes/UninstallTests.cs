@@ -10,8 +10,7 @@ namespace Kv.Operator.Tests.RealNodes;
 /// <summary>Removes and reinstalls the operator without Helm, while a cluster and a backup exist whose policies both
 /// say Delete.</summary>
 [Collection(ClusterWideCollection.Name)]
-[Kubernetes(KubernetesAttribute.RealInAll)]
-[OutsideGate("ReadmeTests installs and uninstalls with Helm, and finds the volumes afterwards.")]
+[Kubernetes(KubernetesAttribute.Real)]
 public sealed class UninstallTests : IAsyncLifetime
 {
     private const string Demo = """

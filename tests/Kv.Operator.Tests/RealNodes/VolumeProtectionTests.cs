@@ -8,7 +8,6 @@ namespace Kv.Operator.Tests.RealNodes;
 public sealed class VolumeProtectionTests : RealNodeTest
 {
     [RealFact]
-    [OutsideGate("VolumeSafetyTests simulates this.")]
     public async Task A_cluster_is_degraded_until_the_replacement_of_a_dead_member_votes()
     {
         await using ScenarioCluster cluster = await CreateAsync(3);
@@ -28,7 +27,6 @@ public sealed class VolumeProtectionTests : RealNodeTest
     }
 
     [RealFact]
-    [OutsideGate("VolumeSafetyTests simulates this.")]
     public async Task The_only_member_can_be_evicted_unless_its_volume_is_local()
     {
         await using ScenarioCluster local = await CreateAsync(1, spec => spec.Storage.StorageClassName = "node-local");

@@ -56,7 +56,7 @@ public sealed class AuthScenarios(ScenarioFixture site) : IClassFixture<Scenario
     }
 
     [Fact]
-    [Kubernetes(KubernetesAttribute.RealInAll)]
+    [Kubernetes(KubernetesAttribute.Real)]
     [OutsideGate("UserScenarios and StoredByReleaseTests run the operator with authentication.")]
     public async Task With_client_certificates_the_status_names_the_user_to_add()
     {
@@ -83,7 +83,7 @@ public sealed class AuthScenarios(ScenarioFixture site) : IClassFixture<Scenario
     }
 
     [Fact]
-    [Kubernetes(KubernetesAttribute.RealInAll)]
+    [Kubernetes(KubernetesAttribute.Real)]
     [OutsideGate("UserScenarios and StoredByReleaseTests run the operator with authentication.")]
     public async Task With_TLS_alone_the_operator_and_the_Jobs_have_generated_passwords()
     {

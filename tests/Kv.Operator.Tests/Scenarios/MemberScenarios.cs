@@ -9,7 +9,7 @@ namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Tests member and operator failures in a three-member cluster under client load.</summary>
 [TestCaseOrderer(typeof(SourceOrderer))]
-[Kubernetes(KubernetesAttribute.Own)]
+[Kubernetes(KubernetesAttribute.Real)]
 public sealed class MemberScenarios(ScenarioFixture site, ITestOutputHelper output)
     : IClassFixture<ScenarioFixture>, IAsyncDisposable
 {
@@ -53,40 +53,9 @@ public sealed class MemberScenarios(ScenarioFixture site, ITestOutputHelper outp
         await site.ShareClusterAsync(cluster);
     }
 
-    [Theory]
-    [Seeds(1)]
-    [OutsideGate("SimulationTests kills members, and RepairTests checks that they keep their volumes.")]
-    public async Task A_killed_follower_and_a_killed_leader_serve_again(int seed)
-    {
-        Assert.SkipWhen(ScenarioFixture.IsOutOfReach, ProcessesOutOfReach);
-        ScenarioCluster cluster = await site.SharedClusterAsync();
-        await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed);
-
-        foreach (bool isLeader in new[] { false, true })
-        {
-            string victim = await FindAsync(cluster, isLeader);
-            int restarts = RestartsOf(cluster.PodOf(victim));
-            long start = Stopwatch.GetTimestamp();
-            await cluster.KillAsync(victim);
-            await cluster.UntilPodsAsync(
-                $"serve with {victim} again",
-                pods => pods.Any(pod => pod.Name() == victim && RestartsOf(pod) > restarts
-                    && ScenarioCluster.IsServing(pod)));
-            await load.MoreAsync(20, WritesWithin);
-            output.WriteLine(
-                $"{(isLeader ? "leader" : "follower")}: serves again after "
-                + $"{Stopwatch.GetElapsedTime(start).TotalSeconds:f1} s, longest pause "
-                + $"{load.LongestPauseSince(start).TotalMilliseconds:f0} ms");
-        }
-
-        await cluster.UntilReadyAsync();
-        output.WriteLine(await load.MustHoldAsync());
-    }
-
     /// <summary>A restarted container still has its original flags to bootstrap or join a cluster.</summary>
     [Theory]
     [Seeds(1)]
-    [Kubernetes(KubernetesAttribute.RealInAll)]
     public async Task A_member_whose_volume_is_emptied_never_starts_empty_and_is_replaced(int seed)
     {
         Assert.SkipWhen(ScenarioFixture.IsOutOfReach, ProcessesOutOfReach);
@@ -111,8 +80,6 @@ public sealed class MemberScenarios(ScenarioFixture site, ITestOutputHelper outp
 
     [Theory]
     [Seeds(1)]
-    [Kubernetes(KubernetesAttribute.RealInAll)]
-    [OutsideGate("VolumeSafetyTests simulates it.")]
     public async Task If_all_claims_are_deleted_each_member_votes_until_its_replacement_does(int seed)
     {
         ScenarioCluster cluster = await site.SharedClusterAsync();
@@ -158,8 +125,6 @@ public sealed class MemberScenarios(ScenarioFixture site, ITestOutputHelper outp
 
     private static V1Condition? ConditionOf(V1KvCluster cluster, string type) =>
         cluster.Status.Conditions?.FirstOrDefault(each => each.Type == type);
-
-    private static int RestartsOf(V1Pod pod) => pod.Status.ContainerStatuses?[0].RestartCount ?? 0;
 
     private static async Task<string> FindAsync(ScenarioCluster cluster, bool isLeader)
     {

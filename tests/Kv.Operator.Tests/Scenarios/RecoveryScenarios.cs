@@ -30,7 +30,7 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
     private readonly long _floor = RevisionFloor.At(DateTimeOffset.UtcNow);
 
     [Fact]
-    [Kubernetes(KubernetesAttribute.RealInAll)]
+    [Kubernetes(KubernetesAttribute.Real)]
     [OutsideGate("StoredByReleaseTests starts clusters from snapshots, and SnapshotTests restores those of etcd.")]
     public async Task A_snapshot_restores_to_three_members_with_the_same_keys_and_a_bumped_revision()
     {
@@ -68,7 +68,7 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
     }
 
     [Fact]
-    [Kubernetes(KubernetesAttribute.RealInAll)]
+    [Kubernetes(KubernetesAttribute.Real)]
     [OutsideGate("StoredByReleaseTests starts clusters from snapshots, and SnapshotTests restores those of etcd.")]
     public async Task A_snapshot_of_a_real_etcd_becomes_a_cluster_and_a_damaged_one_does_not()
     {
@@ -102,7 +102,6 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
 
     [Fact]
     [Kubernetes(KubernetesAttribute.Real)]
-    [OutsideGate("RecoveryProperties and RestoreStormTests simulate a lost quorum.")]
     public async Task A_permanent_quorum_loss_is_reported_and_recovered_only_on_request()
     {
         Assert.SkipWhen(ScenarioFixture.IsOutOfReach, OutOfReach);
@@ -146,7 +145,7 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
     }
 
     [Fact]
-    [Kubernetes(KubernetesAttribute.RealInAll)]
+    [Kubernetes(KubernetesAttribute.Real)]
     public async Task A_cluster_that_lost_all_volumes_is_restored_in_place_from_a_snapshot()
     {
         Assert.SkipWhen(ScenarioFixture.IsOutOfReach, OutOfReach);

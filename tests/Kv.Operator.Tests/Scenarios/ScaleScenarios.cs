@@ -5,7 +5,6 @@ namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Scales a cluster up and down under client load.</summary>
 [Kubernetes(KubernetesAttribute.Real)]
-[OutsideGate("StormTests and SimulationTests change members under faults.")]
 public sealed class ScaleScenarios(ScenarioFixture site, ITestOutputHelper output) : IClassFixture<ScenarioFixture>
 {
     [Theory]

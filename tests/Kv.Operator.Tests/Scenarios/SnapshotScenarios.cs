@@ -23,7 +23,7 @@ public sealed class SnapshotScenarios(ScenarioFixture site, ITestOutputHelper ou
 
     [Theory]
     [Seeds(1)]
-    [Kubernetes(KubernetesAttribute.RealInAll)]
+    [Kubernetes(KubernetesAttribute.Real)]
     public async Task A_snapshot_to_a_claim_under_load_is_verified_and_real_tools_accept_it(int seed)
     {
         Assert.SkipWhen(ScenarioFixture.IsOutOfReach, "The volumes of this Kubernetes are out of reach.");
@@ -52,7 +52,7 @@ public sealed class SnapshotScenarios(ScenarioFixture site, ITestOutputHelper ou
     /// <summary>Restores by KvSnapshot name, and by S3 location for the case that the object was lost in a disaster.
     /// </summary>
     [Fact]
-    [Kubernetes(KubernetesAttribute.RealInAll)]
+    [Kubernetes(KubernetesAttribute.Real)]
     public async Task An_S3_snapshot_bootstraps_clusters_by_name_and_by_location()
     {
         Assert.SkipWhen(ScenarioFixture.IsOutOfReach, "The store is out of reach for this Kubernetes.");

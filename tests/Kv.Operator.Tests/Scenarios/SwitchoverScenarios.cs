@@ -46,7 +46,7 @@ public sealed class SwitchoverScenarios(ScenarioFixture site) : IClassFixture<Sc
         await east.UntilAsync("be archived", now => ScenarioCluster.IsTrue(now, "ArchiveReady"));
         Assert.Contains("No writes are missing.", await _plugin.RunAsync("lost-writes", "east"), Ordinal);
 
-        // The way back of release 10.4.0.
+        // The way back without the plugin.
         string id = (await west.GetAsync()).Status.ClusterId!;
         await site.Kubectl.RunAsync("delete", "kvc/west", "-n", site.Space);
         await using ScenarioCluster back = await CreateAsync("west", new() { Cluster = "east", SetAside = id });
