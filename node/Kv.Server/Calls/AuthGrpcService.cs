@@ -19,7 +19,8 @@ internal sealed class AuthGrpcService(
     AuthRoom room,
     Authorizer authorizer,
     ResponseHeaders headers,
-    UserLogins logins) : Auth.AuthBase
+    UserLogins logins,
+    TimeProvider time) : Auth.AuthBase
 {
     private const int GrantAttemptsMax = 10;
 
@@ -43,7 +44,8 @@ internal sealed class AuthGrpcService(
 
     public override async Task<AuthStatusResponse> AuthStatus(AuthStatusRequest request, ServerCallContext context)
     {
-        await reads.ConfirmAsync();
+        // The plugin asks this before it saves a snapshot, which must work without a quorum too.
+        _ = await reads.TryConfirmAsync(time);
         authorizer.RefuseInvalidToken(context); // no token is required
         return new AuthStatusResponse
         {

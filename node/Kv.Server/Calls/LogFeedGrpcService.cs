@@ -22,7 +22,6 @@ internal sealed class LogFeedGrpcService(
     private const int PieceBytes = 128 * 1024;
 
     private static readonly TimeSpan MarkInterval = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan ConfirmLimit = TimeSpan.FromSeconds(1);
 
     private readonly TimeMarks _marks = new();
     private readonly TaskCompletionSource _held = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -107,7 +106,9 @@ internal sealed class LogFeedGrpcService(
         LogFeedCursor cursor, bool takesPieces, IServerStreamWriter<LogBatch> stream, ServerCallContext call)
     {
         CallLogin login = authorizer.LoginOf(call);
-        bool isConfirmed = await TryConfirmAsync();
+
+        // Without a quorum, the member still sends its entries, which may be the last writes of a failing cluster.
+        bool isConfirmed = await reads.TryConfirmAsync(time);
         using var timer = new PeriodicTimer(LogFeedPace.PauseMax, time);
         await using var source =
             new FeedFacts(member.Store, time, hash => StoreScans.RunAsync(hash, call.CancellationToken))
@@ -144,21 +145,6 @@ internal sealed class LogFeedGrpcService(
             timer.Period = LogFeedPace.PauseAfter(timer.Period, bytes);
         }
         while (!batch.IsMissing && await timer.WaitForNextTickAsync(call.CancellationToken));
-    }
-
-    // Returns false without a quorum. The member still sends its entries then, because they may be the last writes of a
-    // failing cluster.
-    private async Task<bool> TryConfirmAsync()
-    {
-        try
-        {
-            await reads.ConfirmAsync().AsTask().WaitAsync(ConfirmLimit, time);
-            return true;
-        }
-        catch (Exception fault) when (fault is RpcException or TimeoutException)
-        {
-            return false;
-        }
     }
 
     private Task<(EntryId Applied, TimeMark Mark, TimeSpan Stopwatch)> LookAsync(CancellationToken cancellationToken)

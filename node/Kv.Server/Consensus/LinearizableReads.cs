@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Grpc.Core;
 using Kv.Replication;
 using Kv.Server.Logging;
 using Kv.Server.Observers;
@@ -13,6 +14,8 @@ namespace Kv.Server.Consensus;
 internal sealed class LinearizableReads(
     Inbox inbox, ReplicaView view, TimeSpan timeout, NodeDiagnostics diagnostics)
 {
+    private static readonly TimeSpan TryLimit = TimeSpan.FromSeconds(1);
+
     private readonly Lock _lock = new();
     private ReadRound? _gathering;
 
@@ -25,6 +28,21 @@ internal sealed class LinearizableReads(
     /// <summary>Waits until the local store has every write acknowledged before this call. Throws with etcd's status if
     /// that cannot be confirmed.</summary>
     public ValueTask ConfirmAsync() => view.ReadsLocally ? ValueTask.CompletedTask : WaitAsync(Join());
+
+    /// <summary>Like <see cref="ConfirmAsync"/>, for calls that must be answered without a quorum too. Returns false
+    /// if the round fails or takes over a second.</summary>
+    public async Task<bool> TryConfirmAsync(TimeProvider time)
+    {
+        try
+        {
+            await ConfirmAsync().AsTask().WaitAsync(TryLimit, time);
+            return true;
+        }
+        catch (Exception fault) when (fault is RpcException or TimeoutException)
+        {
+            return false;
+        }
+    }
 
     /// <summary>Like <see cref="ConfirmAsync"/>, and returns the read index, or 0 if no round was needed.</summary>
     public async ValueTask<ulong> ObtainIndexAsync()

@@ -197,6 +197,18 @@ public sealed class UserCallTests
     }
 
     [Fact]
+    public async Task A_member_without_a_quorum_reports_its_own_status_of_authentication()
+    {
+        await using CallServer server = await StartAsync();
+        Task<AuthStatusResponse> status = server.Users.AuthStatusAsync(new()).ResponseAsync;
+        await server.NextRoundAsync();
+
+        server.Time.Advance(await server.Time.WaitForTimerAsync(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2)));
+
+        Assert.True((await status.WaitAsync(Eventually.Deadline)).Enabled);
+    }
+
+    [Fact]
     public async Task Listing_leases_requires_read_permission_on_their_keys()
     {
         await using CallServer server = await StartAsync();
