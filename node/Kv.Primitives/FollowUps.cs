@@ -164,7 +164,7 @@ public static class FollowUps
 
         public bool IsGathering { get; set; }
 
-        public HashSet<IFollowUp> Gathered => field ??= new(ReferenceEqualityComparer.Instance);
+        public HashSet<IFollowUp> Gathered => field ??= [with(ReferenceEqualityComparer.Instance)];
 
         public bool IsFull => _count == StepsMax;
 

@@ -3,7 +3,6 @@ using System.Text.RegularExpressions;
 using k8s.Models;
 using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Scenarios;
-using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 

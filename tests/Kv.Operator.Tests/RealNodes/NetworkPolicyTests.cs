@@ -1,6 +1,5 @@
 using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Scenarios;
-using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 

@@ -4,7 +4,6 @@ using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Resources.MemberPods;
 using Kv.Operator.Tests.Scenarios;
-using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 

@@ -5,7 +5,6 @@ using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
 using Kv.Operator.Tests.Scenarios;
-using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 

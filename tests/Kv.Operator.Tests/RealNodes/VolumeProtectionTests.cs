@@ -1,6 +1,5 @@
 using k8s.Models;
 using Kv.Operator.Tests.Scenarios;
-using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
