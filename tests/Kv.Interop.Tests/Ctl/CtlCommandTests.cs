@@ -207,7 +207,8 @@ public sealed class CtlCommandTests : IAsyncLifetime
             printf '\0\376' | "$0" etcdctl put $'k\377'
             "$0" /usr/local/bin/etcdctl get k --prefix | od -An -tx1
             etcdctl lock l printenv ETCD_LOCK_REV
-            exec 3> >(:); wait $!; etcdctl watch k --prefix --rev 1 >&3 || echo "closed pipe: $?"
+            mkfifo pipe; exec 4<> pipe 3> pipe 4<&-
+            etcdctl watch k --prefix --rev 1 >&3 || echo "closed pipe: $?"
             for line in 'etcdctl member pro' 'etcdutl snapshot res'; do
                 set -- $line; source <($1 completion bash)
                 COMP_LINE=$line COMP_POINT=${#line} _$1 $1 $3; echo "${COMPREPLY[@]}"

@@ -166,6 +166,12 @@ public sealed class OtlpCollector : IAsyncDisposable
     {
         using var body = new MemoryStream();
         await context.Request.InputStream.CopyToAsync(body);
+        if (body.Length < context.Request.ContentLength64)
+        {
+            context.Response.Abort(); // the sender was killed during its request
+            return;
+        }
+
         Keep(context.Request, body.ToArray());
         if (_behavior == CollectorBehavior.Hanging)
             return; // leave the request open without a response
