@@ -242,7 +242,7 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
         output = EncryptedLog.Decrypt(output, key);
         JsonNode? ended = EndOf(pod);
         JobError? failure = isComplete(output) ? null : ErrorOf(ended, output, key);
-        return new JobOutcome(output, failure) { ExitCode = ended.Number("exitCode") ?? 0 };
+        return new JobOutcome(output, failure) { ExitCode = ended.Number("exitCode") };
     }
 
     /// <param name="ended">The state of the Job's container, which has the termination message.</param>

@@ -41,6 +41,8 @@ internal sealed record ArchiveListing(string[] Lines, int ExitCode)
         // The command explains its own failures, which have the code 1, but it cannot explain why it was killed.
         if (outcome.ExitCode > 1)
             Screen.Note($"The Job has ended with exit code {outcome.ExitCode}, so the list may be incomplete.");
+        else if (outcome.ExitCode is null)
+            Screen.Note("The Job's pod has failed without an exit code, so the list may be incomplete.");
         return new ArchiveListing([.. lines.Where(isResult)], outcome.ExitCode == 0 ? 0 : 1);
     }
 

@@ -189,8 +189,9 @@ public sealed class EarlierArchiveTests : IDisposable
     [InlineData("Error: only a note", 0, 0, "only a note")]
     [InlineData("The archive is damaged.", 1, 1, "is damaged")]
     [InlineData("", 137, 1, "exit code 137, so the list may be incomplete")]
+    [InlineData("", null, 1, "without an exit code, so the list may be incomplete")]
     public async Task The_exit_code_of_the_Job_decides_whether_a_list_is_complete(
-        string note, int codeOfJob, int expected, string shown)
+        string note, int? codeOfJob, int expected, string shown)
     {
         Finish(1, $"[]\n{note}", codeOfJob);
 
@@ -318,9 +319,9 @@ public sealed class EarlierArchiveTests : IDisposable
         _kubectl.Write("cluster", cluster.ToJsonString());
     }
 
-    private void Finish(int job, string log, int exitCode = 0)
+    private void Finish(int job, string log, int? exitCode = 0)
     {
-        JsonObject container = JsonPaths.Nest("state.terminated.exitCode", exitCode);
+        JsonObject container = exitCode is null ? [] : JsonPaths.Nest("state.terminated.exitCode", exitCode);
         container["name"] = "archiver";
         string phase = exitCode == 0 ? "Succeeded" : "Failed";
         _kubectl.Write(
