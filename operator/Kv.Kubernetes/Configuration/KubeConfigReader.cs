@@ -68,11 +68,12 @@ internal static class KubeConfigReader
         if (string.IsNullOrEmpty(cluster.ProxyUrl))
             return null;
 
+        Uri? proxy = Uri.TryCreate(cluster.ProxyUrl, UriKind.Absolute, out Uri? parsed) ? parsed : null;
+        if (proxy is { Scheme: "http" or "https" or "socks5" })
+            return proxy;
+
         // The message does not quote the URL, because it may contain a password.
-        bool isUrl = Uri.TryCreate(cluster.ProxyUrl, UriKind.Absolute, out Uri? proxy);
-        return isUrl && proxy?.Scheme is "http" or "https" or "socks5"
-            ? proxy
-            : throw new KubeConfigException("The kubeconfig's proxy-url must be an http, https or socks5 URL.");
+        throw new KubeConfigException("The kubeconfig's proxy-url must be an http, https or socks5 URL.");
     }
 
     private static IEnumerable<(string, string)> ImpersonationOf(KubeConfigUser user)

@@ -57,8 +57,9 @@ internal sealed record StoredStandby
         V1Condition? promotable = StoredConditions.Find(cluster.Status, PromotionSteps.Promotable);
 
         // Both conditions report that another cluster has gone on from the standby's data, in the same words.
-        bool isRepeated = promotable?.Reason == following?.Reason &&
-            following?.Reason is Reasons.SourceRestored or Reasons.SourceRebuilt or Reasons.SourceReplaced;
+        string? reason = following?.Reason;
+        bool isSuperseded = reason is Reasons.SourceRestored or Reasons.SourceRebuilt or Reasons.SourceReplaced;
+        bool isRepeated = isSuperseded && promotable?.Reason == reason;
         return new StoredStandby
         {
             IsFollowing = following?.Status == "True",
