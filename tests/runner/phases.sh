@@ -15,9 +15,9 @@ control-plane       gate   admission and scenarios, with a real API server
 interop             gate   the native node beside real etcd
 real-nodes          gate   the images and the charts on real Kubernetes nodes
 imports             all    the rules of style that the compiler cannot run
-seeds               all    the remaining seeds of the tests above
+seeds               all    the remaining seeds of the tests in simulated time
 mutations           all    that the simulator finds injected bugs
-more-interop        all    the remaining tests beside real etcd
+more-interop        all    the remaining tests and seeds beside real etcd
 more-sandbox        all    the remaining tests in the sandbox
 docker              all    the images and compose.yaml, with a Docker engine
 more-control-plane  all    the remaining tests with a real API server
@@ -122,7 +122,7 @@ phase_control_plane() {
         -trait- Kubernetes=real -trait- Kubernetes=sandbox
 }
 
-phase_interop() { run_beside_etcd "${after_quick[@]}"; }
+phase_interop() { KV_FEW_SEEDS=1 run_beside_etcd "${after_quick[@]}"; }
 
 phase_real_nodes() { run_on_real_nodes "${in_gate[@]}" -trait Kubernetes=real; }
 
@@ -131,11 +131,12 @@ phase_imports() {
         check dotnet format KvOperator.sln --verify-no-changes --no-restore --diagnostics IMPORTS IDE0003 IDE0049
 }
 
-phase_seeds() { KV_FEW_SEEDS=0 run_in_process -trait Seeds=more; }
+# The seeds that need real etcd run in the phase more-interop.
+phase_seeds() { KV_FEW_SEEDS=0 run_in_process -trait Seeds=more -class- 'Kv.Interop.Tests.*'; }
 
 phase_mutations() { check bash tests/Kv.Simulation.Tests/mutations.sh; }
 
-phase_more_interop() { run_beside_etcd -trait Tier=all; }
+phase_more_interop() { KV_FEW_SEEDS=0 run_beside_etcd -trait Tier=all -trait Seeds=more; }
 
 phase_more_sandbox() {
     run_in_sandbox -filter '/[(Kubernetes=both)]' \
