@@ -23,6 +23,7 @@ namespace Kv.Operator.Tests.RealNodes;
 /// <summary>Follows the pages of docs/backup/two-sites with the production values and MinIO, under a writer, a watcher,
 /// a lease and a real API server. The clusters east and west of one namespace stand for the sites.
 /// <c>KV_SWITCHOVER_MIB</c> sets the size of the data, which is 64 MiB by default.</summary>
+[Collection(ScenarioCollection.Name)] // alone, because the pauses are measured
 [OutsideGate("StandbyCommandTests switches over with real members, and SwitchoverStormTests with the operator.")]
 public sealed class ProductionSwitchoverTests(ITestOutputHelper output) : ProductionSitesTest
 {
