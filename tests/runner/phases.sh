@@ -63,7 +63,8 @@ choose_programs() { # PROJECT FILTER...
 # These tests often wait for elections, so more of them run at once than there are cores.
 run_beside_etcd() { choose_programs Kv.Interop.Tests "$@" && run_chosen Kv.Interop.Tests -maxThreads 3; }
 
-run_in_sandbox() { choose_programs Kv.Operator.Tests "$@" && run_chosen Kv.Operator.Tests; }
+# The same holds for the long scenarios, which wait for members and for the operator.
+run_in_sandbox() { choose_programs Kv.Operator.Tests "$@" && run_chosen Kv.Operator.Tests -maxThreads 3; }
 
 # The upstream API server, controllers and scheduler store their objects in kv-node. The pods are the sandbox's.
 run_on_control_plane() { # FILTER...
@@ -152,9 +153,10 @@ phase_more_control_plane() {
         -filter '/[(Tier=all)&(Kubernetes=own)]'
 }
 
-# A sequence of all tasks with two sites takes 20 to 40 minutes, which is over the usual limit for one test.
+# A sequence of all tasks with two sites takes 20 to 40 minutes, which is over the usual limit for one test. The
+# whole phase can exceed the usual limit for a program too.
 phase_more_real_nodes() {
-    local hang_seconds=${KV_HANG_SECONDS:-3600}
+    local hang_seconds=${KV_HANG_SECONDS:-3600} project_seconds_max=10800
     run_on_real_nodes -filter '/[(Tier=all)&(Kubernetes=real)]'
 }
 
