@@ -21,10 +21,6 @@ public static class Names
     /// <summary>Follows a standby's name in the name of its copy of the source's issued certificates.</summary>
     public const string SourceCertificatesSuffix = "-source-certificates";
 
-    /// <summary>Precedes the hash that ends the name of the Job which tests whether a standby could write a notice into
-    /// its source's archive.</summary>
-    public const string NoticeTrial = "mrk-";
-
     /// <summary>The key under which those two Secrets hold the certificates.</summary>
     public const string CertificateRegisterKey = "register.json.gz";
 

@@ -80,6 +80,8 @@ public static class Reasons
     public const string NoData = nameof(NoData);
     public const string MemberUntried = nameof(MemberUntried);
     public const string ArchiveUntried = nameof(ArchiveUntried);
+    public const string MarkUntried = nameof(MarkUntried);
+    public const string WithWarnings = nameof(WithWarnings);
 
     // The cluster has handed over to its standby, or is about to do so.
     public const string Sealed = nameof(Sealed);

@@ -55,30 +55,13 @@ internal static class ConditionWait
     {
         if (await RunAsync(standby, FindProblem, PatienceFor) is { } unmet)
             return unmet;
-        await ForNoticeTrialAsync(standby);
-        return null;
-    }
 
-    /// <summary>Waits until the status has the result of the Job that tests whether the standby could write a notice
-    /// into its source's archive. A failure only adds a warning, so Promotable is true before that Job has ended, and
-    /// the user would miss the warning. The operator deletes the Job once it has passed.</summary>
-    private static async Task ForNoticeTrialAsync(ClusterChange standby)
-    {
-        JsonNode? before = (await standby.ReadAsync()).Condition(ConditionTypes.Promotable);
-        if (before.Text("reason") == Reasons.Prepared)
-            return;
-        JsonNode[] trials = Array.FindAll((await standby.Kubectl.FindAsync("jobs")).Items("items"), IsTrial);
-        if (trials.Length == 0)
-            return;
-
-        // If the Job has ended, the status either has its result already, or gets it at once.
-        bool hasEnded = trials.All(job => job.Items("status.conditions").Length > 0);
+        // If the standby could not mark its source's archive, that is only a warning. So Promotable is true before the
+        // Job that tests this has ended, and the user would miss the warning.
         await standby.HappensWithinAsync(
-            hasEnded ? TimeSpan.FromSeconds(5) : TimeSpan.FromMinutes(1),
-            each => each.Condition(ConditionTypes.Promotable).Text("message") != before.Text("message"));
-
-        bool IsTrial(JsonNode job) => job.Name().Contains(Names.NoticeTrial, StringComparison.Ordinal) &&
-            job.Items("metadata.ownerReferences").Any(owner => owner.Text("name") == standby.Name);
+            TimeSpan.FromMinutes(1),
+            each => each.Condition(ConditionTypes.Promotable).Text("reason") != Reasons.MarkUntried);
+        return null;
     }
 
     private static JsonNode? FindProblem(ClusterView standby)

@@ -94,28 +94,15 @@ public sealed class StandbyCommandTests(ApiServerFixture api) : IClassFixture<Ap
     public async Task The_command_waits_for_the_warning_of_a_trial_that_still_runs()
     {
         await RunUntilFollowingAsync([.. Command, "--bucket=west"], cluster => cluster.At("spec") is not null);
-        await CreateAsync(_west, $$"""
-            apiVersion: batch/v1
-            kind: Job
-            metadata:
-              name: demo-0123-mrk-4567
-              ownerReferences:
-              - apiVersion: kvoperator.io/v1
-                kind: KvCluster
-                name: demo
-                uid: "{{(await GetAsync("kvc/demo")).Text("metadata.uid")}}"
-            spec:
-              template: { spec: { restartPolicy: Never, containers: [{ name: trial, image: none }] } }
-            """);
-        Task WarnAsync(string message) => SetStatusAsync(_west, Following.Replace(
+        Task WarnAsync(string reason, string message) => SetStatusAsync(_west, Following.Replace(
             "\"Prepared\", TIME",
-            $$""" "WithWarnings", "message": "{{message}}", "lastTransitionTime": "2026-01-01T00:00:00Z" """,
+            $$""" "{{reason}}", "message": "{{message}}", "lastTransitionTime": "2026-01-01T00:00:00Z" """,
             Ordinal));
-        await WarnAsync("Not known yet.");
+        await WarnAsync("MarkUntried", "Not known yet.");
 
         Task<string> running = Plugin.RunAsync([.. Command, "--bucket=west"]);
         await Assert.ThrowsAsync<TimeoutException>(() => running.WaitAsync(TimeSpan.FromSeconds(8)));
-        await WarnAsync("Access denied.");
+        await WarnAsync("WithWarnings", "Access denied.");
 
         Assert.Contains("Access denied.", await running, Ordinal);
     }

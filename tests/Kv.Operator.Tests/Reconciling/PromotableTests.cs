@@ -170,6 +170,20 @@ public sealed class PromotableTests
         Assert.DoesNotContain("can be promoted", pair.Restore.Status.Plan.Summary!, Ordinal);
     }
 
+    [Fact]
+    public async Task The_reason_shows_that_the_trial_of_the_mark_still_runs()
+    {
+        using SitePair pair = await SitePair.StartAsync();
+        pair.Standby.Archive!.Jobs.CannotStart = pod => pod.Containers[0].Args.Contains("--dry-run");
+        pair.Standby.Api.MarkDeleted<V1Pod>("demo-standby");
+
+        await pair.UntilAsync(() => SitePair.ReasonOf(pair.Standby, Promotable) == "MarkUntried");
+
+        // The plugin of 10.6.0 waits while the message has these words.
+        Assert.Contains("A Job tries", SitePair.MessageOf(pair.Standby, Promotable), Ordinal);
+        Assert.Contains(pair.Standby.Cluster!.Status.Conditions!, each => each is { Type: Promotable, Status: "True" });
+    }
+
     private static void AddUser(Harness world, string name) => world.Api.Add(new V1KvUser
     {
         Metadata = new() { Name = name, NamespaceProperty = "default" },

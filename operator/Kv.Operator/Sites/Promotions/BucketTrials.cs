@@ -6,6 +6,7 @@ using Kv.Operator.Backups.Destinations;
 using Kv.Operator.Backups.Schedules;
 using Kv.Operator.Backups.Snapshots.Model;
 using Kv.Operator.Clusters.Configuration;
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Resources;
 using Kv.Operator.Resources.Jobs;
 using Kv.Operator.Sites.Standbys;
@@ -55,11 +56,11 @@ internal sealed class BucketTrials(IKubernetesClient client, TimeProvider clock)
 
     /// <summary>Tests with a Job whether a standby, once promoted, could write the source notice into its source's
     /// archive.</summary>
-    /// <returns>A message that says why a notice in the source's archive would not stop the source after a promotion,
+    /// <returns>A warning that says why a notice in the source's archive would not stop the source after a promotion,
     /// or that the test is still running. Null if the test has passed.</returns>
-    public async Task<string?> TryNoticeAsync(ClusterLayout layout, ReportingStandby standby, CancellationToken token)
+    public async Task<Assessment?> TryNoticeAsync(
+        ClusterLayout layout, ReportingStandby standby, CancellationToken token)
     {
-        const string Consequence = "After a forced promotion, the source would go on taking writes.";
         BackupFolder folder = SourceNotice.FolderOf(layout);
         DestinationState state = await DestinationState.ReadAsync(client, folder, token);
 
@@ -74,26 +75,32 @@ internal sealed class BucketTrials(IKubernetesClient client, TimeProvider clock)
         if (record.HasPassed)
             return null;
 
-        V1Job job = SourceNotice.BuildTrial(layout, Names.NoticeTrial + record.Hash, standby.Data.ClusterId);
+        V1Job job = SourceNotice.BuildTrial(layout, $"mrk-{record.Hash}", standby.Data.ClusterId);
         FolderOutcome outcome = await _jobs.RunAsync(folder, job, token);
         if (outcome.Failure is { } failure)
-            return $"The source's archive could not be marked: {failure.Message.TrimEnd('.')}. {Consequence}";
+            return Failed($"The source's archive could not be marked: {failure.Message.TrimEnd('.')}.");
 
         // The plugin of release 10.6.0 recognizes this message by its first three words.
         if (outcome.Output is null)
         {
-            return "A Job tries whether the source's archive can be marked, which lets a replaced source stop by " +
-                "itself. A promotion need not wait for that test.";
+            return Assessment.True(
+                Reasons.MarkUntried,
+                "A Job tries whether the source's archive can be marked, which lets a replaced source stop by " +
+                "itself. A promotion need not wait for that test.");
         }
 
         if (!SourceNotice.Stops(outcome.Output))
         {
-            return $"The Secret {StandbyPod.IdentityOf(layout)} has no key with which to sign the mark that tells " +
-                $"the source that it was replaced. {Consequence}";
+            return Failed(
+                $"The Secret {StandbyPod.IdentityOf(layout)} has no key with which to sign the mark that tells " +
+                "the source that it was replaced.");
         }
 
         await RecordPassAndDeleteJobAsync(record, outcome, token);
         return null;
+
+        static Assessment Failed(string cause) => Assessment.True(
+            Reasons.WithWarnings, $"{cause} After a forced promotion, the source would go on taking writes.");
     }
 
     /// <summary>Notes on the standby's pod that a test of a bucket has passed, so that the test does not run again, and

@@ -54,6 +54,11 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
             problems.Add(Assessment.Problem(PromotionSteps.ArchiveUntried, archiveProblem));
 
         List<string> warnings = await WarningsAsync(layout, standby, users, token);
+        Assessment? notice = standby.Data.Revision is null || layout.Spec.Standby is null
+            ? null
+            : await new BucketTrials(client, clock).TryNoticeAsync(layout, standby, token);
+        if (notice is not null)
+            warnings.Add(notice.Message);
         if (problems.Count > 0)
         {
             IEnumerable<string> messages = problems.Select(each => each.Message).Concat(warnings);
@@ -62,7 +67,7 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
 
         // A promotion's plan quotes every message but that of Prepared as a warning.
         return warnings.Count > 0
-            ? Assessment.True("WithWarnings", string.Join(' ', warnings))
+            ? Assessment.True(notice?.Reason ?? Reasons.WithWarnings, string.Join(' ', warnings))
             : Assessment.True(Reasons.Prepared, "The standby can be promoted.");
     }
 
@@ -151,11 +156,6 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
             warnings.Add(gap);
         if (await UserDifferences.FindTakenSecretsAsync(client, users, token) is { } taken)
             warnings.Add(taken);
-        if (standby.Data.Revision is null || layout.Spec.Standby is null)
-            return warnings;
-
-        if (await new BucketTrials(client, clock).TryNoticeAsync(layout, standby, token) is { } noticeWarning)
-            warnings.Add(noticeWarning);
         return warnings;
     }
 
