@@ -22,6 +22,8 @@ internal static class TaskPageTable
         ($"{Damage}#With a backup", DamagedWithBackup),
         ($"{Damage}#Without a backup", Walk("DamagePageTests", "A_damaged_sole_member_without_a_backup_is_accepted")),
         ($"{Damage}#No majority", Walk("DamagePageTests", "Without_a_majority_the_wrong_members_are_removed")),
+        ($"{Damage}#Read the keys of a copy", Walk(
+            "DamagePageTests", "A_snapshot_and_a_copied_volume_show_their_keys")),
         (Damage, Walk("DamagePageTests", "A_member_with_a_damaged_log_is_replaced")),
         (QuorumLoss, Walk("RecoveryPageTests", "A_lost_quorum_is_recovered_with_the_plugin_and_without_it")),
         ($"{Restore}#1. Prepare", RestoreWithoutPlugin),

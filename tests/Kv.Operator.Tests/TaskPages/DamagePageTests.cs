@@ -1,6 +1,8 @@
+using System.Net;
 using Kv.Files;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Scenarios;
+using Kv.Sandbox.ApiServer.Storage;
 using Kv.Testing;
 using static System.StringComparison;
 
@@ -99,6 +101,35 @@ public sealed class DamagePageTests : PageTest
         Assert.Equal(Right, await GetAsync("a"));
         await MustKeepAsync("data-demo-1");
         await MustKeepAsync("data-demo-2");
+    }
+
+    [Fact]
+    public async Task A_snapshot_and_a_copied_volume_show_their_keys()
+    {
+        const string Section = "Read the keys of a copy";
+        await using ScenarioCluster cluster = await CreateAsync(replicas: 1, hasBackups: false);
+        var page = new PageWalk(Page, Shell);
+        page.Placeholders["32379"] = $"{TestPorts.Next(IPAddress.Loopback)}";
+        page.Placeholders["32380"] = $"{TestPorts.Next(IPAddress.Loopback)}";
+        page.Placeholders["kill $!"] = "kill $!; wait"; // a person is slower than the member's shutdown
+        page.Placeholders["kv-node "] = $"{StoreNode.Program} ";
+
+        await PutAsync("a", "first");
+        await Shell.RunAsync("kubectl kv ctl demo snapshot save demo-0.db");
+        await page.Open(Section).RunAsync("snapshot restore");
+        await page.Skip().RunAsync("--prefix");
+        Assert.Equal("a\nfirst\n", await Shell.RunAsync("cat keys.txt; rm -r copy"));
+
+        // The database is the one from before the last write, as after a crash.
+        string data = await DataOfAsync("demo-0");
+        await Shell.RunAsync($"kubectl kv ctl demo defrag; cp {data}/member/snap/db earlier.db"); // commits
+        await PutAsync("b", "last");
+        await Shell.RunAsync($"cp -r {data} copy; mv earlier.db copy/member/snap/db");
+        await page.Open(Section).Skip().RunAsync("data detach");
+        await page.RunAsync("--prefix");
+
+        page.MustBeComplete();
+        Assert.Equal("a\nfirst\nb\nlast\n", await Shell.RunAsync("cat keys.txt"));
     }
 
     private async Task<string> DataOfAsync(string member) =>
