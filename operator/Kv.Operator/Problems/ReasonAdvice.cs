@@ -175,7 +175,7 @@ internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceTex
         new(
             Reasons.UnsupportedVersion,
             $"The requested version is not a {Link("supported step", "operate/upgrade.md#supported-versions")}.",
-            $"Go through the versions in between, or " +
+            $"Follow the message, or request the version that the members run. For a newer release, " +
             $"{Link("upgrade the operator", "operate/upgrade.md#upgrade-the-operator")}."),
         new(
             Reasons.UnexpectedVersion,
