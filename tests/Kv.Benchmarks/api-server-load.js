@@ -2,7 +2,7 @@
 // Requests arrive at fixed rates, so a slow answer delays no other request. A failed request or a missed event ends the
 // run with an error.
 //
-//   node api-server-load.js URL SECONDS PID...
+//   [PERCENT=100] node api-server-load.js URL SECONDS PID...
 const { once } = require('node:events');
 const { readFileSync } = require('node:fs');
 const { connect } = require('node:http2');
@@ -72,16 +72,32 @@ function record(name, since) {
   (times[name] ??= []).push(performance.now() - since);
 }
 
-async function watch(path) {
-  const accept = 'application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1';
-  for await (const line of createInterface(open('GET', `${path}?watch=true`, { accept }))) {
-    const { type, object: { kind, metadata } } = JSON.parse(line);
-    if (kind === 'Status') throw new Error(line);
-    if (!metadata.annotations?.at) continue;
-    if (path.endsWith('leases')) versions[metadata.name.slice(1)] = metadata.resourceVersion;
-    if (type === 'MODIFIED') record('event', Number(metadata.annotations.at));
-    owedEvents--;
+const acceptAs = kind => ({ accept: `application/json;as=${kind};g=meta.k8s.io;v=v1` });
+
+function remember(path, metadata) {
+  if (path.endsWith('leases')) versions[metadata.name.slice(1)] = metadata.resourceVersion;
+}
+
+// The API server may end a watch at any time. Like Kubernetes' own clients, this then goes on from the last version.
+async function watch(path, version) {
+  for (;;) {
+    const stream = open('GET', `${path}?watch=true&resourceVersion=${version}`, acceptAs('PartialObjectMetadata'));
+    for await (const line of createInterface(stream)) {
+      const { kind, metadata } = JSON.parse(line).object;
+      if (kind === 'Status') throw new Error(line);
+      version = metadata.resourceVersion;
+      if (!metadata.annotations?.at) continue;
+      remember(path, metadata);
+      record('event', Number(metadata.annotations.at));
+      owedEvents--;
+    }
   }
+}
+
+async function listAndWatch(path) {
+  const list = JSON.parse(await text(open('GET', path, acceptAs('PartialObjectMetadataList'))));
+  for (const { metadata } of list.items.filter(each => each.metadata.annotations?.at)) remember(path, metadata);
+  for (let count = 0; count < watchersEach; count++) watch(path, list.metadata.resourceVersion);
 }
 
 async function untilWatched() {
@@ -100,12 +116,12 @@ async function fill() {
       await writeEvent(offset);
     }));
   }
-  owedEvents = 2 * objectCount * watchersEach;
-  for (let count = 0; count < watchersEach; count++) [`${leases}/leases`, `${core}/configmaps`].forEach(watch);
-  await untilWatched();
+  await listAndWatch(`${leases}/leases`);
+  await listAndWatch(`${core}/configmaps`);
 }
 
-async function run([name, rate, request]) {
+async function run([name, fullRate, request]) {
+  const rate = fullRate * (process.env.PERCENT ?? 100) / 100;
   const [start, running] = [performance.now(), []];
   for (let number = 0; number < rate * (warmupSeconds + Number(seconds)); number++) {
     await sleep(Math.max(0, start + (number + Math.random()) * 1000 / rate - performance.now()));

@@ -4,7 +4,8 @@
 #
 #   tests/Kv.Benchmarks/compare-api-server.sh
 #
-# Settings: PAIRS (3), SECONDS_EACH (60), and those of measure.sh
+# Settings: PAIRS (3), SECONDS_EACH (60), PERCENT (100) of the request rates, and those of measure.sh.
+#           Lower PERCENT if the API server saturates the machine, which shows as a conflict on a Lease.
 set -euo pipefail
 
 : "${PAIRS:=3}" "${SECONDS_EACH:=60}"
