@@ -95,6 +95,15 @@ public sealed class PlainHttpCall
         }
     }
 
+    /// <summary>Waits for the rest of a small body. Call it before an answer that does not read the body. HTTP/2 resets
+    /// a stream that is answered before its request has ended, and some versions of curl then show only the reset.
+    /// </summary>
+    public async ValueTask SkipSmallBodyAsync()
+    {
+        if (IsHttp2 && RequestHeaders.ContentLength is > 0 and <= MemoryBudget.SmallBytes)
+            await ReadBodyAsync(MemoryBudget.SmallBytes);
+    }
+
     /// <summary>Reserves memory until it is released or the response ends. Returns false if the budget is exhausted;
     /// the request must then be rejected.</summary>
     public bool TryHold(long bytes)

@@ -225,6 +225,9 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
         await http.WriteAsync(GatewayStatus.ToHttp(status.StatusCode), Json, error);
     }
 
-    private static ValueTask RefuseAsync(PlainHttpCall http, int status, StatusCode code, string message) =>
-        http.WriteAsync(status, Json, JsonResponse.OfError((int)code, message, isOfMany: false));
+    private static async ValueTask RefuseAsync(PlainHttpCall http, int status, StatusCode code, string message)
+    {
+        await http.SkipSmallBodyAsync();
+        await http.WriteAsync(status, Json, JsonResponse.OfError((int)code, message, isOfMany: false));
+    }
 }

@@ -27,10 +27,11 @@ public static class PlainHttpBridge
             IsSecured = call.IsTls,
         };
 
-    public static ValueTask GiveAsync(PlainHttpCall call, PlainResponse answer)
+    public static async ValueTask GiveAsync(PlainHttpCall call, PlainResponse answer)
     {
+        await call.SkipSmallBodyAsync();
         foreach ((string name, string value) in answer.Headers)
             call.ResponseHeaders[name] = value;
-        return call.WriteAsync(answer.Status, answer.ContentType, answer.Body);
+        await call.WriteAsync(answer.Status, answer.ContentType, answer.Body);
     }
 }

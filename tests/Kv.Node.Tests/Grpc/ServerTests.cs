@@ -48,6 +48,35 @@ public sealed class ServerTests
         }
     }
 
+    [Theory]
+    [InlineData(2, true)]
+    [InlineData(1_000_000, false)]
+    public async Task A_refusal_waits_for_the_rest_of_a_body_only_if_that_is_small(int bytes, bool waits)
+    {
+        var isWaiting = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using NotesServer server = await NotesServer.StartAsync(new() { PlainHttp = RefuseAsync });
+        using HttpClient http = new();
+        using var request = new HttpRequestMessage(HttpMethod.Post, server.Address)
+        {
+            Version = HttpVersion.Version20,
+            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            Content = new LateContent(bytes, isWaiting.Task),
+        };
+
+        using HttpResponseMessage response = await http.SendAsync(request);
+
+        Assert.Equal(waits, await isWaiting.Task);
+        Assert.Equal("the cause", await response.Content.ReadAsStringAsync());
+
+        async ValueTask RefuseAsync(PlainHttpCall call)
+        {
+            Task skipping = call.SkipSmallBodyAsync().AsTask();
+            isWaiting.SetResult(!skipping.IsCompleted);
+            await skipping;
+            await call.WriteAsync((int)HttpStatusCode.BadRequest, "text/plain", "the cause");
+        }
+    }
+
     [Fact]
     public async Task A_plain_HTTP_response_can_stream_and_an_exception_aborts_it()
     {
@@ -269,6 +298,23 @@ public sealed class ServerTests
         catch (IOException)
         {
             // A reset also counts as closed.
+        }
+    }
+
+    /// <summary>A body that follows its request's headers only once a task has completed.</summary>
+    private sealed class LateContent(int bytes, Task awaited) : HttpContent
+    {
+        protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context)
+        {
+            await stream.FlushAsync();
+            await awaited;
+            await stream.WriteAsync(new byte[bytes]);
+        }
+
+        protected override bool TryComputeLength(out long length)
+        {
+            length = bytes;
+            return true;
         }
     }
 }
