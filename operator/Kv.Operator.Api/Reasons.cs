@@ -52,6 +52,9 @@ public static class Reasons
     public const string HibernationBlocked = nameof(HibernationBlocked);
     public const string MembersChanged = nameof(MembersChanged);
 
+    // A change of TLS is under way, which can wait for clients for a long time.
+    public const string SwitchingTls = nameof(SwitchingTls);
+
     // A move from etcd cannot go on.
     public const string EtcdUnreachable = nameof(EtcdUnreachable);
     public const string AdoptionDelayed = nameof(AdoptionDelayed);

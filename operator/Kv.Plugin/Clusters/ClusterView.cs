@@ -89,8 +89,8 @@ internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
     /// <summary>Whether the operator has seen the present spec, so that the status describes that spec.</summary>
     public bool IsObserved => Status.Number(StatusField.ObservedGeneration) >= json.Number("metadata.generation");
 
-    /// <summary>Whether all members serve. That can be true although the cluster is not Ready, because an invalid spec
-    /// or a failed rollout keeps the condition Ready false.</summary>
+    /// <summary>Whether all members serve. That can be true although the cluster is not Ready, because an invalid spec,
+    /// a failed rollout or a change of TLS that waits for clients keeps the condition Ready false.</summary>
     public bool IsUp
     {
         get
@@ -100,7 +100,8 @@ internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
             bool hasAllReplicas = Status.Number(StatusField.ReadyReplicas) >= Spec.Number(SpecField.Replicas);
             bool hasFailedChange =
                 Says(ConditionTypes.SpecValid, "False") || Status.At(StatusField.FailedRollout) is not null;
-            return Says(ConditionTypes.Available) && hasAllReplicas && hasFailedChange;
+            bool isSwitchingTls = Condition(ConditionTypes.Ready).Text("reason") == Reasons.SwitchingTls;
+            return Says(ConditionTypes.Available) && hasAllReplicas && (hasFailedChange || isSwitchingTls);
         }
     }
 

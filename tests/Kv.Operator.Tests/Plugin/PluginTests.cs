@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
+using Kv.Operator.Clusters.Model;
 using Kv.Operator.Tests.Docs;
 using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.StatusPage;
@@ -22,6 +23,22 @@ public sealed class PluginTests
         var view = new ClusterView(JsonNode.Parse(KubernetesJson.Serialize(cluster))!);
         new StatusScreen(new Screen(text, TextReader.Null, width, hasColor: false), view, now).Write(pods, null);
         return text.ToString();
+    }
+
+    [Theory]
+    [InlineData(ProgressReason.SwitchingTls, 3, true)]
+    [InlineData(ProgressReason.SwitchingTls, 2, false)]
+    [InlineData(ProgressReason.Recovering, 3, false)]
+    public void A_restored_cluster_is_up_although_its_change_of_TLS_waits_for_clients(
+        ProgressReason reason, int ready, bool isUp)
+    {
+        var cluster = new ClusterView(JsonNode.Parse($$"""
+            { "spec": { "replicas": 3 }, "status": { "readyReplicas": {{ready}}, "conditions": [
+              { "type": "Available", "status": "True" },
+              { "type": "Ready", "status": "False", "reason": "{{reason}}" }] } }
+            """)!);
+
+        Assert.Equal(isUp, cluster.IsUp);
     }
 
     [Theory]

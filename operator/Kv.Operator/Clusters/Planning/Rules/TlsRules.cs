@@ -192,8 +192,8 @@ public static class TlsRules
         if (users.Length > 0)
         {
             return new ClusterAction.Wait(
-                $"{quiet}. These still do: {users}. To cut them off, annotate the cluster with " +
-                $"kvoperator.io/refuse-clients={(hasTls ? "tls" : "plain")}",
+                $"{quiet}. These have used it within that time: {users}. To cut them off, annotate the " +
+                $"cluster with kvoperator.io/refuse-clients={(hasTls ? "tls" : "plain")}",
                 Recheck);
         }
 
