@@ -23,7 +23,7 @@ backups, the security or the storage by accident. A destination's stores may be 
   {{- $guarded := omit .value "s3" "gcs" "azure" "persistentVolumeClaim" "resources" -}}
   {{- if eq .path "spec" -}}
     {{- $guarded = pick .value "archive" "snapshots" "upgrade" "standby" "bootstrap" "auth" "tls" "networkPolicy" "compaction" -}}
-    {{- $_ := set $guarded "storage" (.value.storage | default dict) -}}
+    {{- $_ := set $guarded "storage" .value.storage -}}{{- /* Helm removes this key if it is null. */ -}}
   {{- end -}}
   {{- range $key, $value := $guarded -}}
     {{- include "kv-cluster.refuseNull" (dict "path" (printf "%s.%s" $.path $key) "value" $value) -}}

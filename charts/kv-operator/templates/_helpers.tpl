@@ -7,10 +7,13 @@ the defaults would give more rights, or pull from another registry. Every templa
 {{- include "kv-operator.restoreMaps" (dict "path" "" "values" .Values "defaults" (.Files.Get "files/defaults.yaml" | fromYaml)) -}}
 {{- end -}}
 
-{{- /* The omitted maps go to Kubernetes as they are, and null is the only way to remove their defaults. */ -}}
+{{- /*
+The omitted maps go to Kubernetes as they are, and null is the only way to remove their defaults. The same holds for the
+fields of a security context, but not for a whole one.
+*/ -}}
 {{- define "kv-operator.restoreMaps" -}}
 {{- $values := .values -}}
-{{- range $key, $default := omit .defaults "resources" "podSecurityContext" "securityContext" "labels" -}}
+{{- range $key, $default := omit .defaults "resources" "labels" "seccompProfile" "capabilities" -}}
   {{- $path := print $.path $key -}}
   {{- if kindIs "map" $default -}}
     {{- if kindIs "map" (get $values $key) -}}

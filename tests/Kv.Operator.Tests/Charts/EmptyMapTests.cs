@@ -12,12 +12,11 @@ public sealed class EmptyMapTests : IDisposable
     private static readonly string[] Programs = ["helm", "helm3"];
 
     /// <summary>The maps whose defaults a null removes, so that it differs from leaving the map out.</summary>
-    private static readonly string[] Removable =
-        ["resources", "podSecurityContext", "securityContext", "dashboards.labels", "spec", "spec.storage"];
+    private static readonly string[] Removable = ["resources", "dashboards.labels", "spec"];
 
     /// <summary>Matches the maps for which a null is refused, because it could weaken the backups or the security.
     /// </summary>
-    private const string Guarded = @"^(image|members|rbac|networkPolicy)\b|^spec\.storage\.|" +
+    private const string Guarded = @"^(image|members|rbac|networkPolicy)\b|^spec\.storage|" +
         @"^spec\.(archive|snapshots|upgrade|bootstrap|auth|tls|networkPolicy|compaction)(?!\.resources)";
 
     private readonly TempDirectory _folder = new();
@@ -52,8 +51,8 @@ public sealed class EmptyMapTests : IDisposable
     }
 
     [Theory]
-    [InlineData("spec: { storage: null }", """{"replicas":3}""")]
-    [InlineData("spec: { storage: null, resources: { limits: null } }", """{"replicas":3,"resources":{}}""")]
+    [InlineData("spec: { repair: null }", """{"replicas":3,"storage":{"size":"1Gi"}}""")]
+    [InlineData("spec: { resources: { limits: null } }", """{"replicas":3,"resources":{},"storage":{"size":"1Gi"}}""")]
     public async Task A_null_map_is_left_out_of_the_spec(string values, string spec)
     {
         foreach (string program in Programs)
@@ -78,6 +77,7 @@ public sealed class EmptyMapTests : IDisposable
     [InlineData("spec.snapshots.destination.encryption", "spec: { snapshots: { destination: { encryption: null } } }")]
     [InlineData("spec.auth", "spec: { auth: null }")]
     [InlineData("spec.tls.client", "spec: { tls: { client: null } }")]
+    [InlineData("spec.storage", "spec:\n  storage:\n    # size: 30Gi")]
     [InlineData("spec.storage.retention", "spec: { storage: { retention: null } }")]
     [InlineData(
         "spec.networkPolicy.clientsFrom[0].podLabels",
@@ -119,15 +119,16 @@ public sealed class EmptyMapTests : IDisposable
     {
         const string Values = """
             resources:
-            podSecurityContext:
-            securityContext:
+            podSecurityContext: { runAsUser: null, seccompProfile: null }
+            securityContext: { readOnlyRootFilesystem: null }
             dashboards: { enabled: true, labels: null }
             """;
         foreach (string program in Programs)
         {
             string rendered = await RenderAsync(program, ChartFiles.Operator, Values);
 
-            Assert.DoesNotMatch("memory: 256Mi|runAsUser: 65532|Filesystem: true|grafana_dashboard:", rendered);
+            Assert.DoesNotMatch(
+                "memory: 256Mi|runAsUser: 65532|RuntimeDefault|Filesystem: true|grafana_dashboard:", rendered);
         }
     }
 
