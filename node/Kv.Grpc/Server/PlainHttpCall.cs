@@ -14,6 +14,9 @@ namespace Kv.Grpc;
 /// stream in both directions at once. The response ends when the handler returns.</summary>
 public sealed class PlainHttpCall
 {
+    // No check for stalled clients covers this wait, and the handler may hold memory meanwhile.
+    private static readonly TimeSpan SmallBodyWaitMax = TimeSpan.FromSeconds(1);
+
     private readonly CallTransport _transport;
     private readonly CallBudget? _budget;
     private Dictionary<string, StringValues>? _query;
@@ -77,11 +80,13 @@ public sealed class PlainHttpCall
     }
 
     /// <summary>The whole body of the request; null if it is longer than the limit.</summary>
-    public async ValueTask<byte[]?> ReadBodyAsync(int maxBytes)
+    public ValueTask<byte[]?> ReadBodyAsync(int maxBytes) => ReadBodyAsync(maxBytes, CancellationToken);
+
+    private async ValueTask<byte[]?> ReadBodyAsync(int maxBytes, CancellationToken cancellationToken)
     {
         while (true)
         {
-            ReadResult read = await RequestBody.ReadAsync(CancellationToken);
+            ReadResult read = await RequestBody.ReadAsync(cancellationToken);
             if (read.Buffer.Length > maxBytes)
                 return null;
             if (read.IsCompleted)
@@ -95,13 +100,23 @@ public sealed class PlainHttpCall
         }
     }
 
-    /// <summary>Waits for the rest of a small body. Call it before an answer that does not read the body. HTTP/2 resets
-    /// a stream that is answered before its request has ended, and some versions of curl then show only the reset.
-    /// </summary>
+    /// <summary>Waits briefly for the rest of a small body. Call it before a refusal that does not read the body.
+    /// HTTP/2 resets a stream that is answered before its request has ended, and some versions of curl then show only
+    /// the reset.</summary>
     public async ValueTask SkipSmallBodyAsync()
     {
-        if (IsHttp2 && RequestHeaders.ContentLength is > 0 and <= MemoryBudget.SmallBytes)
-            await ReadBodyAsync(MemoryBudget.SmallBytes);
+        if (!IsHttp2 || RequestHeaders.ContentLength is not (> 0 and <= MemoryBudget.SmallBytes))
+            return;
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(CancellationToken);
+        patience.CancelAfter(SmallBodyWaitMax);
+        try
+        {
+            await ReadBodyAsync(MemoryBudget.SmallBytes, patience.Token);
+        }
+        catch (OperationCanceledException) when (!CancellationToken.IsCancellationRequested)
+        {
+            // The client gets the refusal and the reset.
+        }
     }
 
     /// <summary>Reserves memory until it is released or the response ends. Returns false if the budget is exhausted;

@@ -1,5 +1,6 @@
 using Kv.Grpc;
 using Kv.Primitives;
+using Microsoft.AspNetCore.Http;
 
 namespace Kv.Server.Http;
 
@@ -29,7 +30,8 @@ public static class PlainHttpBridge
 
     public static async ValueTask GiveAsync(PlainHttpCall call, PlainResponse answer)
     {
-        await call.SkipSmallBodyAsync();
+        if (answer.Status >= StatusCodes.Status400BadRequest)
+            await call.SkipSmallBodyAsync();
         foreach ((string name, string value) in answer.Headers)
             call.ResponseHeaders[name] = value;
         await call.WriteAsync(answer.Status, answer.ContentType, answer.Body);

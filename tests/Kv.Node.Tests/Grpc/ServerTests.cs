@@ -49,10 +49,12 @@ public sealed class ServerTests
     }
 
     [Theory]
-    [InlineData(2, true)]
-    [InlineData(1_000_000, false)]
-    public async Task A_refusal_waits_for_the_rest_of_a_body_only_if_that_is_small(int bytes, bool waits)
+    [InlineData(2, true, true)]
+    [InlineData(2, false, true)]
+    [InlineData(1_000_000, true, false)]
+    public async Task A_refusal_waits_briefly_for_the_rest_of_a_small_body(int bytes, bool arrives, bool waits)
     {
+        var never = new TaskCompletionSource();
         var isWaiting = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
         await using NotesServer server = await NotesServer.StartAsync(new() { PlainHttp = RefuseAsync });
         using HttpClient http = new();
@@ -60,10 +62,10 @@ public sealed class ServerTests
         {
             Version = HttpVersion.Version20,
             VersionPolicy = HttpVersionPolicy.RequestVersionExact,
-            Content = new LateContent(bytes, isWaiting.Task),
+            Content = new LateContent(bytes, arrives ? isWaiting.Task : never.Task),
         };
 
-        using HttpResponseMessage response = await http.SendAsync(request);
+        using HttpResponseMessage response = await http.SendAsync(request).WaitAsync(WaitTimeout);
 
         Assert.Equal(waits, await isWaiting.Task);
         Assert.Equal("the cause", await response.Content.ReadAsStringAsync());
