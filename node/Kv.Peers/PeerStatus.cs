@@ -27,6 +27,7 @@ internal sealed class PeerStatus(NodeId id, IPeerObserver observer, TimeProvider
     private readonly Lock _lock = new();
     private PeerLinks _up;
     private DateTimeOffset _since;
+    private bool _isClosed;
 
     /// <summary>Null while the peer is unreachable.</summary>
     public DateTimeOffset? ActiveSince
@@ -42,6 +43,8 @@ internal sealed class PeerStatus(NodeId id, IPeerObserver observer, TimeProvider
     {
         lock (_lock)
         {
+            if (_isClosed)
+                return;
             bool isFirst = _up == PeerLinks.None;
             _up |= link;
             if (!isFirst)
@@ -71,6 +74,16 @@ internal sealed class PeerStatus(NodeId id, IPeerObserver observer, TimeProvider
                 return;
             observer.OnActive(id, isActive: false);
             PeerLog.BecameInactive(log, id, error);
+        }
+    }
+
+    /// <summary>Reports the peer as unreachable for good, even if a request that is under way still succeeds.</summary>
+    public void Close()
+    {
+        lock (_lock)
+        {
+            _isClosed = true;
+            SetDown(_up, "stopped");
         }
     }
 }

@@ -58,6 +58,7 @@ internal sealed class Peer : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        _scope.Status.Close();
         await _stop.CancelAsync();
         _appends.Close("stopped");
         _messages.Close("stopped");

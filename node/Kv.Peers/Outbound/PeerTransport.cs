@@ -82,13 +82,15 @@ public sealed class PeerTransport : INetwork, IAsyncDisposable
         {
             if (_isDisposed || id == _scope.Member.Id || _peers.ContainsKey(id))
                 return;
+
+            // The peer may connect at once, and the observer ignores the connections of an unknown one.
+            _scope.Options.Observer.OnKnown(id, isKnown: true);
             var scope = new PeerScope(id, urls, _scope);
             _peers = new Dictionary<NodeId, Peer>(_peers) { [id] = new Peer(scope, _snapshotSlots) };
             RemoveRemote(id);
             _unlisted.Remove(id);
         }
 
-        _scope.Options.Observer.OnKnown(id, isKnown: true);
         PeerLog.AddedPeer(_scope.Log, _scope.Member.Id, id, urls);
     }
 

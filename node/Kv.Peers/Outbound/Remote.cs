@@ -14,6 +14,8 @@ internal sealed class Remote : IAsyncDisposable
 
     public Remote(PeerScope scope)
     {
+        // Its reports would share one metric with those of the member that replaces it.
+        scope.Status.Close();
         _scope = scope;
         _posts = new PipelineSender(scope);
         _running = Task.Run(() => _posts.RunAsync(_stop.Token));

@@ -75,7 +75,7 @@ public sealed class ClusterMetricParityTests
             int pairs = pages.Length * (pages.Length - 1);
             double active = ActiveBetween(pages);
             return program.IsOurs ? active == pairs && Sum(pages, Active) == pairs : active > 0;
-        });
+        }, () => string.Join(", ", ActiveSeries(pages)));
         return pages;
     }
 
@@ -123,14 +123,13 @@ public sealed class ClusterMetricParityTests
     // Counts only connections to current members, because etcd may still report one to a removed member.
     private static double ActiveBetween(IReadOnlyList<MetricsPage> pages)
     {
-        KeyValuePair<string, double>[] series =
-        [
-            .. pages.SelectMany(page => page.Series)
-                .Where(each => each.Key.StartsWith(Active + "{", StringComparison.Ordinal)),
-        ];
+        KeyValuePair<string, double>[] series = [.. ActiveSeries(pages)];
         HashSet<string> members = [.. series.Select(each => Label(each.Key, "Local"))];
         return series.Where(each => members.Contains(Label(each.Key, "Remote"))).Sum(each => each.Value);
     }
+
+    private static IEnumerable<KeyValuePair<string, double>> ActiveSeries(IEnumerable<MetricsPage> pages) => pages
+        .SelectMany(page => page.Series).Where(each => each.Key.StartsWith(Active + "{", StringComparison.Ordinal));
 
     private static string Label(string series, string name) =>
         Regex.Match(series, $"[{{,]{name}=\"([^\"]*)\"").Groups[1].Value;

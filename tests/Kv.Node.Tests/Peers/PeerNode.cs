@@ -105,6 +105,12 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
     /// <summary>The number of times a peer became inactive.</summary>
     public int Losses => Volatile.Read(ref _losses);
 
+    /// <summary>What the metric of active peers would say about each peer that has been known.</summary>
+    public ConcurrentDictionary<NodeId, bool> Active { get; } = new();
+
+    /// <summary>Called before the observer learns of a new peer.</summary>
+    public Action? BeforeKnown { get; set; }
+
     /// <summary>The number of requests refused because of their process.</summary>
     public int RefusedClaims => Volatile.Read(ref _refusedClaims);
 
@@ -250,8 +256,15 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
 
     void IPeerObserver.OnProcessRefused(NodeId from) => Interlocked.Increment(ref _refusedClaims);
 
+    void IPeerObserver.OnKnown(NodeId peer, bool isKnown)
+    {
+        BeforeKnown?.Invoke();
+        Active.TryAdd(peer, false);
+    }
+
     void IPeerObserver.OnActive(NodeId peer, bool isActive)
     {
+        Active.TryUpdate(peer, isActive, !isActive);
         if (!isActive)
             Interlocked.Increment(ref _losses);
     }

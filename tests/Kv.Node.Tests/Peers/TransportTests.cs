@@ -155,6 +155,35 @@ public sealed class TransportTests
         Assert.Equal(0, one.Removals);
     }
 
+    /// <summary>A member that learns of its own removal first closes its streams, and then gets POST requests.
+    /// </summary>
+    [Fact]
+    public async Task A_removed_peer_is_inactive_although_its_last_POST_succeeded()
+    {
+        await using PeerNode one = await PeerNode.StartAsync(1);
+        await using PeerNode two = await PeerNode.StartAsync(2);
+        one.Transport.AddPeer(two.Id, [two.Url]);
+        one.Transport.Send(Heartbeat(one, two, commit: 5));
+        await PeerNode.UntilAsync(() => one.Active[two.Id], "active by posts");
+
+        one.Transport.RemovePeer(two.Id);
+
+        Assert.False(one.Active[two.Id]);
+        Assert.Equal(1, one.Losses);
+    }
+
+    [Fact]
+    public async Task The_observer_knows_a_peer_before_it_can_connect()
+    {
+        await using PeerNode one = await PeerNode.StartAsync(1);
+        await using PeerNode two = await PeerNode.StartAsync(2);
+        one.BeforeKnown = () => Assert.Empty(one.Transport.Peers);
+
+        PeerNode.Join(one, two);
+
+        await PeerNode.UntilAsync(() => one.Active[two.Id], "active");
+    }
+
     [Fact]
     public async Task Members_of_different_clusters_exchange_no_messages()
     {
