@@ -183,9 +183,9 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
             else if (options.PlainHttp is null)
                 transport.Response.StatusCode = StatusCodes.Status404NotFound;
             else if (slot is { IsSpare: true } && !IsProbe(transport.Request) && !slot.TryPromote())
-                await RefuseConnectionAsync(new PlainHttpCall(transport, budget: null));
+                await RefuseConnectionAsync(new PlainHttpCall(transport, budget: null, options.Time));
             else if (!CleanPath.TryRedirect(transport.Request, transport.Response))
-                await AnswerPlainAsync(options.PlainHttp, new PlainHttpCall(transport, options.Budget));
+                await AnswerPlainAsync(options.PlainHttp, new PlainHttpCall(transport, options.Budget, options.Time));
         }
         catch (Exception) when (transport.Lifetime.RequestAborted.IsCancellationRequested)
         {

@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Text;
 using Kv.Memory;
+using Kv.Primitives;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.WebUtilities;
@@ -19,15 +20,17 @@ public sealed class PlainHttpCall
 
     private readonly CallTransport _transport;
     private readonly CallBudget? _budget;
+    private readonly TimeProvider _time;
     private Dictionary<string, StringValues>? _query;
     private Reservation? _memory;
     private Upload? _upload;
     private long _held;
 
-    internal PlainHttpCall(CallTransport transport, CallBudget? budget)
+    internal PlainHttpCall(CallTransport transport, CallBudget? budget, TimeProvider time)
     {
         _transport = transport;
         _budget = budget;
+        _time = time;
     }
 
     public string Method => _transport.Request.Method;
@@ -107,7 +110,7 @@ public sealed class PlainHttpCall
     {
         if (!IsHttp2 || RequestHeaders.ContentLength is not (> 0 and <= MemoryBudget.SmallBytes))
             return;
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(CancellationToken);
+        using var patience = new LinkedTimeout(_time, CancellationToken);
         patience.CancelAfter(SmallBodyWaitMax);
         try
         {

@@ -56,7 +56,7 @@ public sealed class ServerTests
     {
         var never = new TaskCompletionSource();
         var isWaiting = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using NotesServer server = await NotesServer.StartAsync(new() { PlainHttp = RefuseAsync });
+        await using NotesServer server = await NotesServer.StartAsync(new() { PlainHttp = RefuseAsync, Time = _time });
         using HttpClient http = new();
         using var request = new HttpRequestMessage(HttpMethod.Post, server.Address)
         {
@@ -74,6 +74,8 @@ public sealed class ServerTests
         {
             Task skipping = call.SkipSmallBodyAsync().AsTask();
             isWaiting.SetResult(!skipping.IsCompleted);
+            if (!arrives)
+                _time.Advance(TimeSpan.FromSeconds(1));
             await skipping;
             await call.WriteAsync((int)HttpStatusCode.BadRequest, "text/plain", "the cause");
         }
