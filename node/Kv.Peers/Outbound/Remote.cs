@@ -14,7 +14,7 @@ internal sealed class Remote : IAsyncDisposable
 
     public Remote(PeerScope scope)
     {
-        // Its reports would share one metric with those of the member that replaces it.
+        // A remote reports no status, because it would share one metric with the member that replaces it.
         scope.Status.Close();
         _scope = scope;
         _posts = new PipelineSender(scope);
