@@ -1,3 +1,4 @@
+using Kv.Peers;
 using Kv.Peers.Wire;
 using Kv.Raft;
 
@@ -170,6 +171,34 @@ public sealed class TransportTests
 
         Assert.False(one.Active[two.Id]);
         Assert.Equal(1, one.Losses);
+    }
+
+    [Fact]
+    public async Task A_POST_that_succeeds_after_the_removal_leaves_the_peer_inactive()
+    {
+        await using PeerNode one = await PeerNode.StartAsync(1);
+        var two = new NodeId(2);
+        one.Transport.AddPeer(two, []);
+        Kv.Peers.PeerStatus status = one.Transport.Peers.Single().Status;
+
+        one.Transport.RemovePeer(two);
+        status.SetUp(PeerLinks.Posts);
+
+        Assert.False(one.Active[two]);
+    }
+
+    [Fact]
+    public async Task An_unlisted_sender_leaves_the_status_of_its_member_alone()
+    {
+        await using PeerNode one = await PeerNode.StartAsync(1);
+        await using PeerNode two = await PeerNode.StartAsync(2);
+        one.Active[two.Id] = false; // as if the observer had just learned of the member
+        one.Transport.AddRemote(two.Id, [two.Url]);
+
+        one.Transport.Send(Heartbeat(one, two, commit: 5));
+        await PeerNode.UntilAsync(() => one.SentBytes > 0, "posted"); // bytes are counted after the status is set
+
+        Assert.False(one.Active[two.Id]);
     }
 
     [Fact]
