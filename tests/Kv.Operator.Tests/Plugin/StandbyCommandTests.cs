@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Sandbox;
 using Kv.Plugin.Kube;
@@ -100,11 +101,19 @@ public sealed class StandbyCommandTests(ApiServerFixture api) : IClassFixture<Ap
             Ordinal));
         await WarnAsync("MarkUntried", "Not known yet.");
 
-        Task<string> running = Plugin.RunAsync([.. Command, "--bucket=west"]);
-        await Assert.ThrowsAsync<TimeoutException>(() => running.WaitAsync(TimeSpan.FromSeconds(8)));
+        using var kubectl = new ScriptedKubectl(
+            $"echo \"$*\" >> calls; PATH=${{PATH#*:}} exec kubectl --kubeconfig={_folder["kubeconfig"]} \"$@\"");
+        kubectl.Write("calls", "");
+
+        // A command that does not wait ends before it has read the standby this often.
+        Task<(int Code, string Output, string Error)> running =
+            kubectl.RunPluginAsync($"{string.Join(' ', Command)} --bucket=west --namespace={_east}");
+        await Eventually.IsAsync(() => Task.FromResult(
+            running.IsCompleted || Regex.Count(kubectl.Read("calls"), $"={_west} get .*kvclusters.*/demo") > 10));
         await WarnAsync("WithWarnings", "Access denied.");
 
-        Assert.Contains("Access denied.", await running, Ordinal);
+        (int code, string output, string error) = await running;
+        Assert.True(code == 0 && output.Contains("Access denied.", Ordinal), output + error);
     }
 
     [Fact]

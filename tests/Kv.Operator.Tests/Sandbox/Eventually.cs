@@ -8,7 +8,7 @@ internal static class Eventually
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(20);
 
     /// <summary>Polls until the condition is true.</summary>
-    /// <exception cref="OperationCanceledException">It is still false after 20 s.</exception>
+    /// <exception cref="OperationCanceledException">It is still false after a minute.</exception>
     public static async Task IsAsync(Func<Task<bool>> isSo)
     {
         using var timeout = new CancellationTokenSource(WaitTimeout);
