@@ -103,11 +103,13 @@ public sealed class DamagePageTests : PageTest
         await MustKeepAsync("data-demo-2");
     }
 
-    [Fact]
-    public async Task A_snapshot_and_a_copied_volume_show_their_keys()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_snapshot_and_a_copied_volume_show_their_keys(bool hasLogVolume)
     {
         const string Section = "Read the keys of a copy";
-        await using ScenarioCluster cluster = await CreateAsync(replicas: 1, hasBackups: false);
+        await using ScenarioCluster cluster = await CreateAsync(replicas: 1, hasBackups: false, hasLogVolume);
         var page = new PageWalk(Page, Shell);
         page.Placeholders["32379"] = $"{TestPorts.Next(IPAddress.Loopback)}";
         page.Placeholders["32380"] = $"{TestPorts.Next(IPAddress.Loopback)}";
@@ -125,6 +127,8 @@ public sealed class DamagePageTests : PageTest
         await Shell.RunAsync($"kubectl kv ctl demo defrag; cp {data}/member/snap/db earlier.db"); // commits
         await PutAsync("b", "last");
         await Shell.RunAsync($"cp -r {data} copy; mv earlier.db copy/member/snap/db");
+        if (hasLogVolume)
+            await Shell.RunAsync($"cp -r {await Site.VolumeOfAsync("log-demo-0")}/wal copy/member/wal");
         await page.Open(Section).Skip().RunAsync("data detach");
         await page.RunAsync("--prefix");
 

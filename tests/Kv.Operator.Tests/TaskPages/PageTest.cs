@@ -26,7 +26,7 @@ public abstract class PageTest : IAsyncLifetime
         GC.SuppressFinalize(this);
     }
 
-    private protected async Task<ScenarioCluster> CreateAsync(int replicas, bool hasBackups)
+    private protected async Task<ScenarioCluster> CreateAsync(int replicas, bool hasBackups, bool hasLogVolume = false)
     {
         var backups = new SnapshotDestination();
         if (hasBackups)
@@ -37,6 +37,8 @@ public abstract class PageTest : IAsyncLifetime
 
             // One zone of the sandbox has a single node, so a replacement may share its zone with another member.
             (spec.Scheduling ??= new()).ZoneSpread = SpreadRule.Off;
+            if (hasLogVolume)
+                (spec.Storage ??= new()).Log = new();
             if (!hasBackups)
                 return;
             spec.Snapshots = new SnapshotScheduleSpec { Schedule = "0 0 1 1 *", Destination = backups };
