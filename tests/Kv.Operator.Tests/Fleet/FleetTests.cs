@@ -75,7 +75,7 @@ public sealed class FleetTests(ITestOutputHelper output) : IAsyncLifetime
 
         // At this level, kubectl logs the URL of each request.
         using var kubectl = new ScriptedKubectl(
-            $"PATH=${{PATH#*:}} exec kubectl --kubeconfig={ConfigFile} --cache-dir=cache --v=6 \"$@\" 2>> log");
+            $"{ScriptedKubectl.Real(ConfigFile)} --cache-dir=cache --v=6 \"$@\" 2>> log");
         long start = Stopwatch.GetTimestamp();
         (_, string shown, string error) = await kubectl.RunPluginAsync("status --all-namespaces");
         double seconds = Stopwatch.GetElapsedTime(start).TotalSeconds;

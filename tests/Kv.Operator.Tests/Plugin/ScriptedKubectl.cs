@@ -17,6 +17,10 @@ internal sealed class ScriptedKubectl : IDisposable
         File.SetUnixFileMode(_folder["kubectl"], UnixFileMode.UserRead | UnixFileMode.UserExecute);
     }
 
+    /// <summary>Returns the start of a command by which a script hands over to the real kubectl. The script's own
+    /// folder is the first in the PATH, so the command leaves that folder out.</summary>
+    public static string Real(string kubeconfig) => $"PATH=${{PATH#*:}} exec kubectl --kubeconfig={kubeconfig}";
+
     public void Write(string name, string text) => File.WriteAllText(_folder[name], text);
 
     public bool Has(string name) => File.Exists(_folder[name]);

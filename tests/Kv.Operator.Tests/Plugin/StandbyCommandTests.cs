@@ -102,7 +102,7 @@ public sealed class StandbyCommandTests(ApiServerFixture api) : IClassFixture<Ap
         await WarnAsync("MarkUntried", "Not known yet.");
 
         using var kubectl = new ScriptedKubectl(
-            $"echo \"$*\" >> calls; PATH=${{PATH#*:}} exec kubectl --kubeconfig={_folder["kubeconfig"]} \"$@\"");
+            $"echo \"$*\" >> calls; {ScriptedKubectl.Real(_folder["kubeconfig"])} \"$@\"");
         kubectl.Write("calls", "");
 
         // A command that does not wait ends before it has read the standby this often.
