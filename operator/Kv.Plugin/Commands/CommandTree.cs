@@ -13,7 +13,6 @@ namespace Kv.Plugin.Commands;
 /// messages for the user.</summary>
 internal sealed class CommandTree
 {
-    private const int ExitInterrupted = 130;
     private const string CompletionScript = "#!/bin/sh\nexec kubectl kv __complete \"$@\"";
 
     private static readonly ParserConfiguration Literal = new() { ResponseFileTokenReplacer = null };
@@ -64,7 +63,7 @@ internal sealed class CommandTree
         {
             Screen.Note(
                 "Interrupted. If this command has already requested a change, the operator still carries it out.");
-            return ExitInterrupted;
+            return Interruption.ExitCode;
         }
         catch (Exception exception)
             when (exception is PluginException or RpcException or IOException or UnauthorizedAccessException)

@@ -11,7 +11,9 @@ internal sealed partial class ForwardedPort : IDisposable
 
     private readonly Process _process;
     private readonly TaskCompletionSource<string> _address = new();
+    private readonly Lock _gate = new();
     private string _lastError = "kubectl has ended";
+    private bool _isClosed;
 
     private ForwardedPort(Process process)
     {
@@ -48,10 +50,17 @@ internal sealed partial class ForwardedPort : IDisposable
 
     public void Dispose()
     {
-        AppDomain.CurrentDomain.ProcessExit -= OnExit;
-        _process.Kill(entireProcessTree: true);
-        _process.WaitForExit(Patience); // Only then can another forward use the local port.
-        _process.Dispose();
+        // A second Ctrl-C can end the plugin on another thread, which must wait until kubectl is gone.
+        lock (_gate)
+        {
+            if (_isClosed)
+                return;
+            _isClosed = true;
+            _process.Kill(entireProcessTree: true);
+            _process.WaitForExit(Patience); // Only then can another forward use the local port.
+            _process.Dispose();
+            AppDomain.CurrentDomain.ProcessExit -= OnExit;
+        }
     }
 
     private static async Task<ForwardedPort> StartAsync(Kubectl kubectl, string pod, string[] arguments)
@@ -76,5 +85,5 @@ internal sealed partial class ForwardedPort : IDisposable
     [GeneratedRegex(@"^Forwarding from (\S+) ->")]
     private static partial Regex Listening();
 
-    private void OnExit(object? sender, EventArgs details) => _process.Kill(entireProcessTree: true);
+    private void OnExit(object? sender, EventArgs details) => Dispose();
 }

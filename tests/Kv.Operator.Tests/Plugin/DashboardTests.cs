@@ -11,7 +11,7 @@ namespace Kv.Operator.Tests.Plugin;
 public sealed class DashboardTests : IAsyncLifetime
 {
     private const string Script = $$"""
-        [ -e stop ] && kill $PPID
+        [ -e stop ] && . ./stop
         case "$*" in
           *--all-namespaces*) [ -e confined ] && { echo 'pods is forbidden' >&2; exit 1; }; cat pods ;;
           "--namespace=ops get "*" --selector={{IngressRules.OperatorLabel}}") cat pods ;;
@@ -62,7 +62,7 @@ public sealed class DashboardTests : IAsyncLifetime
         await UntilLastLineAsync("answers with the HTTP status 502");
         _status = 200;
         await UntilLastLineAsync("Forwarding to ops/op-a.");
-        _kubectl.Write("stop", "");
+        _kubectl.Write("stop", "kill $PPID");
         (int code, string output, string error) = await run;
 
         Assert.Equal((0, ""), (code, error));
@@ -72,7 +72,7 @@ public sealed class DashboardTests : IAsyncLifetime
         Assert.InRange(forwards.Length, 3, 100);
         Assert.All(forwards[1..], forward => Assert.Equal(
             $"--namespace=ops port-forward --address=127.0.0.1 pod/op-a {Address.Port}:9090", forward));
-        Assert.All(Lines("pids"), pid => Assert.False(Directory.Exists($"/proc/{pid}")));
+        AssertNoForwardIsLeft();
 
         Task UntilLastLineAsync(string end) =>
             Soon.IsTrueAsync(() => run.IsCompleted || _kubectl.Read("output").EndsWith($"{end}\n", Ordinal));
@@ -88,10 +88,27 @@ public sealed class DashboardTests : IAsyncLifetime
 
         Task<(int Code, string Output, string Error)> run = _kubectl.RunPluginAsync("dashboard -n ops --port 8123");
         await Soon.IsTrueAsync(() => run.IsCompleted || _kubectl.Read("output").Contains("Forwarding", Ordinal));
-        _kubectl.Write("stop", "");
+        _kubectl.Write("stop", "kill $PPID");
 
         Assert.Equal(0, (await run).Code);
         Assert.EndsWith(" pod/op-a 8123:9090", Lines("forwards")[0], Ordinal);
+    }
+
+    [Theory]
+    [InlineData("TERM", new[] { 0 })]
+    [InlineData("INT", new[] { 0, 130 })]
+    public async Task Repeated_signals_leave_no_forward(string signal, int[] codes)
+    {
+        Task<(int Code, string Output, string Error)> run = _kubectl.RunPluginAsync("dashboard");
+        await Soon.IsTrueAsync(() => run.IsCompleted || _kubectl.Read("output").Contains("Forwarding", Ordinal));
+
+        // The plugin ends this script when it has handled the first signal.
+        _kubectl.Write("stop", $"for each in $(seq 100); do kill -{signal} $PPID && env true || exit; done");
+        (int code, _, string error) = await run;
+
+        Assert.Equal("", error);
+        Assert.Contains(code, codes);
+        AssertNoForwardIsLeft();
     }
 
     [Theory]
@@ -136,6 +153,9 @@ public sealed class DashboardTests : IAsyncLifetime
 
     private void WritePods(params JsonNode[] pods) =>
         _kubectl.Write("pods", new JsonObject { ["items"] = new JsonArray(pods) }.ToJsonString());
+
+    private void AssertNoForwardIsLeft() =>
+        Assert.All(Lines("pids"), pid => Assert.False(Directory.Exists($"/proc/{pid}")));
 
     private string[] Lines(string file) => _kubectl.Read(file).TrimEnd().Split('\n');
 

@@ -33,8 +33,10 @@ internal sealed class ScriptedKubectl : IDisposable
     public async Task<(int Code, string Output, string Error)> RunPluginAsync(string command)
     {
         string plugin = Path.Combine(AppContext.BaseDirectory, "kubectl-kv");
-        var start = new ProcessStartInfo(
-            "sh", ["-c", "exec \"$@\" > \"$0\" < /dev/null", _folder["output"], plugin, .. command.Split(' ')]);
+
+        // A shell makes its background jobs ignore SIGINT, and the tests may run as such a job.
+        const string Launch = "exec env --default-signal=INT,HUP \"$@\" > \"$0\" < /dev/null";
+        var start = new ProcessStartInfo("sh", ["-c", Launch, _folder["output"], plugin, .. command.Split(' ')]);
         start.Environment["PATH"] = $"{_folder.Path}:{start.Environment["PATH"]}";
         start.Environment.Remove("COLUMNS");
         (int code, _, string error) = await Tool.TryAsync(start, TimeSpan.FromMinutes(2));
