@@ -323,6 +323,9 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              jobLacksImage:
+                description: True while the Job that is taking the snapshot cannot pull its image.
+                type: boolean
               jobProblem:
                 description: The last problem of the Job that is taking the snapshot, if it has had one.
                 type: string

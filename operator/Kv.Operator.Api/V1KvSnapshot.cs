@@ -91,6 +91,9 @@ public sealed class KvSnapshotStatus : ApiModel
     [Description("The last problem of the Job that is taking the snapshot, if it has had one.")]
     public string? JobProblem { get; set; }
 
+    [Description("True while the Job that is taking the snapshot cannot pull its image.")]
+    public bool? JobLacksImage { get; set; }
+
     [Description("Hash of the destination and the credentials with which the snapshot was started.")]
     public string? AccessHash { get; set; }
 

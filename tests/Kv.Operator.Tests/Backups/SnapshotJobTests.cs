@@ -144,6 +144,36 @@ public sealed class SnapshotJobTests : IDisposable
         Assert.EndsWith($"({reason}): {text}", _harness.Only.Status.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("ImagePullBackOff", true)]
+    [InlineData("CreateContainerConfigError", null)]
+    public async Task Only_a_failed_pull_counts_as_a_missing_image_until_a_pod_starts(string reason, bool? lacksImage)
+    {
+        _harness.AreJobsStuck = true;
+        await _harness.StepAsync(2);
+        var waiting = new V1ContainerState { Waiting = new() { Reason = reason, Message = "(ErrImagePull)" } };
+        AddPod("first", waiting);
+        await _harness.StepAsync(2);
+        Assert.Equal(lacksImage, _harness.Only.Status.JobLacksImage);
+
+        _harness.Api.Remove<V1Pod>("first");
+        await _harness.StepAsync(2);
+        Assert.Equal(lacksImage, _harness.Only.Status.JobLacksImage);
+
+        AddPod("second", new V1ContainerState { Running = new() });
+        await _harness.StepAsync(2);
+        Assert.Null(_harness.Only.Status.JobLacksImage);
+
+        void AddPod(string name, V1ContainerState state)
+        {
+            var pod = new V1Pod { Metadata = Job.Spec.Template.Metadata!, Spec = Job.Spec.Template.Spec! };
+            pod.Metadata.Name = name;
+            pod.Status = new() { ContainerStatuses = [new() { Name = Container.Name, State = state }] };
+            pod.AddOwnerReference(Job.MakeOwnerReference());
+            _harness.Api.Add(pod);
+        }
+    }
+
     [Fact]
     public async Task A_sidecar_delays_neither_the_snapshot_nor_its_deletion()
     {

@@ -52,13 +52,13 @@ public sealed class PolicyTests : IDisposable
     {
         await BanAsync("demo-1");
         _world.Snapshots.RefusalOfPod = () => null;
-        _world.Snapshots.Awaited = "Its pod cannot start (ErrImagePull).";
+        _world.Snapshots.LackImage = true;
         _world.Change(cluster => cluster.Spec.Image = Allowed);
         await _world.RunAsync(minutes: 5);
         Assert.False(_world.Members.IsUp("demo-1"));
         Assert.Contains("spec.upgrade.snapshotBefore to false", Status.Message, Ordinal);
 
-        _world.Snapshots.Awaited = "";
+        _world.Snapshots.LackImage = false;
         await _world.StepUntilAsync(() => _world.Members.IsUp("demo-1"), stepsMax: 30);
 
         Assert.True(Assert.Single(_world.Api.All<V1KvSnapshot>()).Status.Verified);

@@ -100,17 +100,17 @@ public sealed class VanishedObjectTests
     }
 
     [Theory]
-    [InlineData("demo-1", "", "Verified")]
-    [InlineData("demo-1", "Its pod cannot start (ErrImagePull).", "Skipped")]
-    [InlineData("demo-1 demo-2", "", "Skipped")]
+    [InlineData("demo-1", false, "Verified")]
+    [InlineData("demo-1", true, "Skipped")]
+    [InlineData("demo-1 demo-2", false, "Skipped")]
     public async Task A_vanished_image_is_replaced_after_the_snapshot_if_one_can_be_taken(
-        string lost, string snapshotProblem, string step)
+        string lost, bool jobLacksImage, string step)
     {
         using var world = new Harness();
         world.Change(cluster => (cluster.Spec.Image, cluster.Spec.Snapshots) = (OldImage, Disasters.Nightly()));
         await world.SettleAsync();
         world.Kubelet.Vanished.Add(OldImage);
-        world.Snapshots.Awaited = snapshotProblem;
+        world.Snapshots.LackImage = jobLacksImage;
         await LoseAsync(world, lost.Split(' '));
         await world.RunAsync(minutes: 2);
 
@@ -127,7 +127,7 @@ public sealed class VanishedObjectTests
         using var world = new Harness();
         world.Change(cluster => (cluster.Spec.Image, cluster.Spec.Snapshots) = (OldImage, Disasters.Nightly()));
         await world.SettleAsync();
-        world.Snapshots.Awaited = "The bucket does not answer.";
+        world.Snapshots.Awaited = "The bucket answers (ErrImagePull).";
         world.Change(cluster => cluster.Spec.Image = "kv-node:3.7.2");
         await world.RunAsync(minutes: 1);
 

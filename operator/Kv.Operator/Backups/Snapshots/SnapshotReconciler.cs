@@ -239,7 +239,11 @@ public sealed class SnapshotReconciler(
         // The Job has found a file at the snapshot's location that another KvSnapshot has written.
         if (result.OtherOwner is { } owner)
             return await ResolveCollisionAsync(snapshot, cluster, job, owner, cancellationToken);
-        string? problem = result.Problem ?? (result.HasPods ? null : snapshot.Status?.JobProblem);
+
+        // The last problem stays in the status while the Job has no pod, and so nothing newer to report.
+        (string? problem, bool lacksImage) = result is { Problem: null, HasPods: false }
+            ? (snapshot.Status?.JobProblem, snapshot.Status?.JobLacksImage == true)
+            : (result.Problem, result.LacksImage);
         if (await _jobs.EndIfLateAsync(job, result, SnapshotJob.DeadlineOf(snapshot), cancellationToken) is { } failed)
         {
             string reason = failed.Reason == "DeadlineExceeded" ? "DeadlineExceeded" : "JobFailed";
@@ -256,7 +260,7 @@ public sealed class SnapshotReconciler(
                 : $"The Job {job.Name()} is taking the snapshot.";
             await _writer.ReportAsync(
                 snapshot, SnapshotReport.Running, "Running", message, cancellationToken,
-                status => status.JobProblem = problem);
+                status => (status.JobProblem, status.JobLacksImage) = (problem, lacksImage ? true : null));
             await _jobs.RetryAsync(result, cancellationToken);
             return Recheck;
         }

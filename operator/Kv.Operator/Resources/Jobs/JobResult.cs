@@ -27,6 +27,9 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
 
     public bool HasStarted { get; private init; }
 
+    /// <summary>Whether the Job's newest pod cannot pull the image of its kv-node container.</summary>
+    public bool LacksImage { get; private init; }
+
     /// <summary>When the Job's current attempt began: the latest time at which one of its pods was created or evicted.
     /// Null if the Job has no pods.</summary>
     public DateTime? AttemptSince { get; private init; }
@@ -93,6 +96,7 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
             LockedUntil = result?.LockedUntil?.UtcDateTime,
             HasPods = own.Length > 0,
             HasStarted = own.Any(pod => StateOf(pod) is { Running: not null } or { Terminated: not null }),
+            LacksImage = counted is [.., var newest] && PullError.IsShownBy(StateOf(newest)),
             Output = output,
             AttemptSince = own.Max(pod => EvictionOf(pod)?.LastTransitionTime ?? pod.CreationTimestamp()),
             IdleSince = IdleSinceOf(job, own),

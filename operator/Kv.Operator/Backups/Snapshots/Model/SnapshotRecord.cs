@@ -49,7 +49,8 @@ internal sealed record SnapshotRecord(
         status.Phase = isOver ? status.Phase : SnapshotReport.Running;
         status.Message = hasFailed ? status.Message : null;
         status.Owner ??= status.Restored == true ? null : snapshot.Uid();
-        (status.Conditions, status.ObservedGeneration, status.JobProblem, status.AccessHash) = (null, null, null, null);
+        (status.Conditions, status.ObservedGeneration, status.AccessHash) = (null, null, null);
+        (status.JobProblem, status.JobLacksImage) = (null, null);
         string json = KubernetesJson.Serialize(new SnapshotRecord(
             snapshot.Uid(),
             Read(snapshot)?.Namespace ?? snapshot.Namespace() ?? "",

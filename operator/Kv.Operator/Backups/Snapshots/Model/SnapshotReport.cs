@@ -71,7 +71,7 @@ public static class SnapshotReport
         KvSnapshotStatus status = KubernetesJson.Clone(snapshot.Status ?? new KvSnapshotStatus());
         status.Phase = phase;
         status.Message = message;
-        status.JobProblem = null;
+        (status.JobProblem, status.JobLacksImage) = (null, null);
         status.ObservedGeneration = snapshot.Generation();
 
         // A snapshot that fails without starting gets no start time, because it has no file. A restored snapshot never

@@ -4,7 +4,6 @@ using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
-using Kv.Operator.Resources.Pods;
 
 namespace Kv.Operator.Backups.Snapshots.Model;
 
@@ -106,8 +105,7 @@ public static class UpgradeSnapshots
         bool isOver = SnapshotReport.IsOver(snapshot) || snapshot.DeletionTimestamp() is not null;
         bool isVerified = SnapshotReport.IsGood(snapshot) && snapshot.DeletionTimestamp() is null;
 
-        // The snapshot waits if a prerequisite is missing, or if its Job has a problem but has not failed yet. If that
-        // problem is an image that cannot be pulled, the message has the kubelet's reason in parentheses.
+        // The snapshot waits if a prerequisite is missing, or if its Job has a problem but has not failed yet.
         bool isWaiting = snapshot.Status is { Phase: SnapshotReport.Pending } or { JobProblem: not null };
         bool hasProblem = (isOver && !isVerified) || isWaiting;
         string problem = hasProblem ? snapshot.Status?.Message ?? "The KvSnapshot is being deleted." : "";
@@ -119,8 +117,7 @@ public static class UpgradeSnapshots
             HasOutdatedDestination = isOurs && SnapshotReport.HasOutdatedDestination(snapshot, destination),
             EndedAt = isOver ? new DateTimeOffset(SnapshotReport.TimeOf(snapshot), TimeSpan.Zero) : null,
             Problem = problem,
-            LacksImage = isWaiting && PullError.Reasons.Any(reason =>
-                snapshot.Status?.Message?.Contains($"({reason})", StringComparison.Ordinal) == true),
+            LacksImage = snapshot.Status?.JobLacksImage == true,
         };
     }
 }

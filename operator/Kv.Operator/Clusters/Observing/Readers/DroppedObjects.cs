@@ -2,13 +2,13 @@ using k8s.Models;
 using Kv.Operator.Clusters.Configuration;
 using Kv.Operator.Clusters.Model;
 using Kv.Operator.Resources.MemberPods;
+using Kv.Operator.Resources.Pods;
 
 namespace Kv.Operator.Clusters.Observing.Readers;
 
 /// <summary>Finds out whether a pod cannot start because it needs an object or an image that only its outdated settings
 /// name. Deployment tools delete a Secret or a ConfigMap as soon as the spec stops naming it, and registries delete old
-/// images. The operator may not read ConfigMaps or registries, so it looks for the name in the kubelet's error.
-/// </summary>
+/// images. The operator may not read ConfigMaps or registries, so it relies on the kubelet's errors.</summary>
 internal static class DroppedObjects
 {
     /// <summary>Notes whether a pod with outdated settings cannot start because a Secret, ConfigMap, claim or image is
@@ -23,21 +23,27 @@ internal static class DroppedObjects
 
         V1Pod wanted = MemberPod.Build(layout, observed.Member, PodStart.Resume, "", isServing: false);
         IEnumerable<string> dropped = MentionsOf(pod.Spec).Except(MentionsOf(wanted.Spec));
-        return observed with
-        {
-            AwaitsDroppedObject = dropped.Any(text => observed.ProblemText.Contains(text, StringComparison.Ordinal)),
-        };
+        bool lacksObject = dropped.Any(text => observed.ProblemText.Contains(text, StringComparison.Ordinal));
+        bool lacksImage = UnpulledImagesOf(pod).Except(ContainersOf(wanted.Spec).Select(each => each.Image)).Any();
+        return observed with { AwaitsDroppedObject = lacksObject || lacksImage };
     }
 
-    /// <summary>Returns, for each Secret, ConfigMap, claim and image that a pod needs, the phrase that the pod's
-    /// problem text would contain if that thing were missing.</summary>
+    /// <summary>Returns, for each Secret, ConfigMap and claim that a pod needs, the phrase by which Kubernetes
+    /// reports that the object is missing.</summary>
     private static IEnumerable<string> MentionsOf(V1PodSpec pod)
     {
-        V1Container[] containers = [.. pod.Containers, .. pod.InitContainers ?? []];
-        IEnumerable<string?> objects = (pod.Volumes ?? []).SelectMany(NamesIn).Concat(containers.SelectMany(NamesIn));
-        return objects.OfType<string>().Select(name => $"\"{name}\" not found")
-            .Concat(containers.Select(container => $"{container.Image} cannot be pulled"));
+        IEnumerable<string?> objects =
+            (pod.Volumes ?? []).SelectMany(NamesIn).Concat(ContainersOf(pod).SelectMany(NamesIn));
+        return objects.OfType<string>().Select(name => $"\"{name}\" not found");
     }
+
+    private static V1Container[] ContainersOf(V1PodSpec pod) => [.. pod.Containers, .. pod.InitContainers ?? []];
+
+    /// <summary>Returns the images that the pod cannot pull, as its spec names them. A container's status may spell the
+    /// same image in another way, for example with the default registry.</summary>
+    private static IEnumerable<string> UnpulledImagesOf(V1Pod pod) => ContainersOf(pod.Spec)
+        .IntersectBy(PullError.ContainersOf(pod).Select(status => status.Name), container => container.Name)
+        .Select(container => container.Image);
 
     private static IEnumerable<string?> NamesIn(V1Volume volume) =>
     [

@@ -102,7 +102,7 @@ public static class ObservedStateReader
             Problem = problem,
             ProblemText = text,
             HasExternalProblem = !isReady && IsExternal(problem, exit, pod),
-            LacksImage = PullError.Of(pod, container) is not null,
+            LacksImage = PullError.IsShownBy(container?.State),
             ReportsBadData = hasExitedForBadData,
             HasDamagedFiles = hasExitedForDamage && !isRunning,
             LacksRoomToRepair = exit == ExitReason.NoRoomToRepair,
