@@ -117,7 +117,7 @@ public static class UpgradeSnapshots
             HasOutdatedDestination = isOurs && SnapshotReport.HasOutdatedDestination(snapshot, destination),
             EndedAt = isOver ? new DateTimeOffset(SnapshotReport.TimeOf(snapshot), TimeSpan.Zero) : null,
             Problem = problem,
-            LacksImage = snapshot.Status?.JobLacksImage == true,
+            LacksImage = isWaiting && snapshot.Status?.JobLacksImage == true,
         };
     }
 }

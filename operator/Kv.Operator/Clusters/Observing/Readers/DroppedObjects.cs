@@ -24,7 +24,7 @@ internal static class DroppedObjects
         V1Pod wanted = MemberPod.Build(layout, observed.Member, PodStart.Resume, "", isServing: false);
         IEnumerable<string> dropped = MentionsOf(pod.Spec).Except(MentionsOf(wanted.Spec));
         bool lacksObject = dropped.Any(text => observed.ProblemText.Contains(text, StringComparison.Ordinal));
-        bool lacksImage = UnpulledImagesOf(pod).Except(ContainersOf(wanted.Spec).Select(each => each.Image)).Any();
+        bool lacksImage = UnpulledImageOf(pod) is { } image && ContainersOf(wanted.Spec).All(own => own.Image != image);
         return observed with { AwaitsDroppedObject = lacksObject || lacksImage };
     }
 
@@ -39,11 +39,11 @@ internal static class DroppedObjects
 
     private static V1Container[] ContainersOf(V1PodSpec pod) => [.. pod.Containers, .. pod.InitContainers ?? []];
 
-    /// <summary>Returns the images that the pod cannot pull, as its spec names them. A container's status may spell the
-    /// same image in another way, for example with the default registry.</summary>
-    private static IEnumerable<string> UnpulledImagesOf(V1Pod pod) => ContainersOf(pod.Spec)
+    /// <summary>Returns an image that the pod cannot pull, and prefers the member's, because the wanted pod lacks every
+    /// injected sidecar. The name comes from the spec, because a status may add the default registry to it.</summary>
+    private static string? UnpulledImageOf(V1Pod pod) => ContainersOf(pod.Spec)
         .IntersectBy(PullError.ContainersOf(pod).Select(status => status.Name), container => container.Name)
-        .Select(container => container.Image);
+        .MinBy(container => container.Name != MemberPod.Container)?.Image;
 
     private static IEnumerable<string?> NamesIn(V1Volume volume) =>
     [
