@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Runtime.InteropServices;
 
 namespace Kv.Plugin;
@@ -8,7 +9,12 @@ internal static class Interruption
 {
     public const int ExitCode = 130;
 
+    /// <summary>How long after the first signal a SIGINT counts as its copy. GNU timeout sends its signal twice, and
+    /// programs that wrap the plugin pass on a Ctrl-C that has already reached it.</summary>
+    private static readonly TimeSpan EchoMax = TimeSpan.FromSeconds(2);
+
     private static readonly CancellationTokenSource Source = new();
+    private static readonly Lazy<Stopwatch> SinceFirstSignal = new(Stopwatch.StartNew);
 
     // The handlers stay until the process ends, because a late signal would otherwise replace the exit code.
     private static readonly List<PosixSignalRegistration> Handlers = [];
@@ -24,9 +30,9 @@ internal static class Interruption
     {
         context.Cancel = true;
 
-        // Only a repeated Ctrl-C gives up the cleanup, because GNU timeout sends SIGTERM twice, and a closing terminal
-        // does the same with SIGHUP. Unlike the signal's default action, Exit lets each ForwardedPort end its kubectl.
-        if (Source.IsCancellationRequested && context.Signal == PosixSignal.SIGINT)
+        // Only a later Ctrl-C gives up the cleanup, because programs that lose patience send SIGKILL. Unlike the
+        // signal's default action, Exit lets each ForwardedPort end its kubectl.
+        if (SinceFirstSignal.Value.Elapsed > EchoMax && context.Signal == PosixSignal.SIGINT)
             Environment.Exit(ExitCode);
         Source.Cancel();
     }

@@ -11,6 +11,7 @@ internal sealed partial class ForwardedPort : IDisposable
 
     private readonly Process _process;
     private readonly TaskCompletionSource<string> _address = new();
+    private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _gate = new();
     private string _lastError = "kubectl has ended";
     private bool _isClosed;
@@ -30,8 +31,10 @@ internal sealed partial class ForwardedPort : IDisposable
         process.ErrorDataReceived += (_, line) =>
         {
             _lastError = line.Data ?? _lastError;
-            if (line.Data is null)
-                _address.TrySetException(new PluginException($"cannot forward a port: {_lastError}"));
+            if (line.Data is not null)
+                return;
+            _address.TrySetException(new PluginException($"cannot forward a port: {_lastError}"));
+            _ended.TrySetResult();
         };
         process.BeginOutputReadLine();
         process.BeginErrorReadLine();
@@ -40,8 +43,12 @@ internal sealed partial class ForwardedPort : IDisposable
     /// <summary>The local end of the connection, as host:port.</summary>
     public string Address { get; private set; } = "";
 
-    public static Task<ForwardedPort> OpenAsync(Kubectl kubectl, string pod, int port) =>
-        StartAsync(kubectl, pod, [$"pod/{pod}", $":{port}"]);
+    /// <summary>Completes when kubectl has ended, and the port leads nowhere.</summary>
+    public Task Ended => _ended.Task;
+
+    /// <param name="localPort">The local port. If it is null, kubectl picks a free one.</param>
+    public static Task<ForwardedPort> OpenAsync(Kubectl kubectl, string pod, int port, int? localPort = null) =>
+        StartAsync(kubectl, pod, [$"pod/{pod}", $"{localPort}:{port}"]);
 
     /// <summary>Listens on the given port of 127.0.0.1, or on a free one if <paramref name="localPort"/> is 0.
     /// </summary>

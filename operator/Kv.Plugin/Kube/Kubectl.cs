@@ -18,6 +18,10 @@ internal sealed partial record Kubectl(string[] Flags, string? Namespace, Cancel
     /// fields.</summary>
     public const string ManagerFlag = "--field-manager=kv-admin";
 
+    /// <summary>How often a cleanup starts kubectl again after a signal has ended it.</summary>
+    public const int RestartsMax = 3;
+
+    private static readonly TimeSpan SignalDelayMax = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan CallTimeout = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan LoginTimeout = TimeSpan.FromMinutes(15);
     private static readonly TaskCompletionSource FirstCall = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -150,7 +154,7 @@ internal sealed partial record Kubectl(string[] Flags, string? Namespace, Cancel
             await FirstCall.Task;
         try
         {
-            return await CallAsync(input, arguments);
+            return await CallAsync(input, arguments, RestartsMax);
         }
         finally
         {
@@ -158,7 +162,7 @@ internal sealed partial record Kubectl(string[] Flags, string? Namespace, Cancel
         }
     }
 
-    private async Task<string> CallAsync(JsonNode? input, string[] arguments)
+    private async Task<string> CallAsync(JsonNode? input, string[] arguments, int restartsLeft)
     {
         using Process process = Start(arguments);
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(Interrupted);
@@ -178,6 +182,16 @@ internal sealed partial record Kubectl(string[] Flags, string? Namespace, Cancel
             Interrupted.ThrowIfCancellationRequested();
             if (process.ExitCode == 0)
                 return await output;
+
+            // SIGHUP, SIGINT or SIGTERM to the process group can end kubectl before the plugin has noticed the signal.
+            // A call that cannot be interrupted is a cleanup, and is repeated unless it may have created an object.
+            if (process.ExitCode is 129 or 130 or 143)
+            {
+                await Task.Delay(SignalDelayMax, Interrupted);
+                if (!Interrupted.CanBeCanceled && input is null && restartsLeft > 0)
+                    return await CallAsync(input, arguments, restartsLeft - 1);
+            }
+
             string cause = WithoutRetries(await error);
             if (cause.StartsWith("error: ", StringComparison.Ordinal))
                 cause = $"kubectl{cause["error".Length..]}";

@@ -16,7 +16,8 @@ using Kv.Plugin.Kube;
 namespace Kv.Plugin.Store;
 
 /// <summary>A connection to one member through a forwarded port, with the credentials that the member needs.</summary>
-internal sealed class StoreSession(ForwardedPort port, Credentials credentials, bool usesTls) : IDisposable
+internal sealed class StoreSession(
+    Kubectl kubectl, string pod, ForwardedPort port, Credentials credentials, bool usesTls) : IDisposable
 {
     private const int ClientPort = 2379;
 
@@ -27,9 +28,10 @@ internal sealed class StoreSession(ForwardedPort port, Credentials credentials, 
     private static readonly string[] Inherited =
         ["ETCDCTL_WRITE_OUT", "ETCDCTL_COMMAND_TIMEOUT", "ETCDCTL_DIAL_TIMEOUT"];
 
+    private ForwardedPort _port = port;
     private GrpcChannel? _channel;
 
-    private string Endpoint => $"{(usesTls ? "https" : "http")}://{port.Address}";
+    private string Endpoint => $"{(usesTls ? "https" : "http")}://{_port.Address}";
 
     /// <summary>Chooses a member's pod, finds the credentials, and forwards a port to the pod.</summary>
     /// <param name="member">The member to connect to. If it is null, the leader is preferred, and otherwise any running
@@ -50,8 +52,8 @@ internal sealed class StoreSession(ForwardedPort port, Credentials credentials, 
         Match domain = Regex.Match(pod["spec"]!.ToJsonString(), $@"\.{name}-peers\.[-.\w]+(?=:{ClientPort})");
         credentials.ServerName =
             pod.Name() + (domain.Success ? domain.Value : $".{name}-peers.{cluster.Namespace}.svc");
-        return new StoreSession(
-            await ForwardedPort.OpenAsync(kubectl, pod.Name(), ClientPort), credentials, cluster.UsesTls);
+        ForwardedPort port = await ForwardedPort.OpenAsync(kubectl, pod.Name(), ClientPort);
+        return new StoreSession(kubectl, pod.Name(), port, credentials, cluster.UsesTls);
     }
 
     public async Task<int> RunEtcdctlAsync(string[] arguments, CancellationToken cancellationToken)
@@ -68,7 +70,10 @@ internal sealed class StoreSession(ForwardedPort port, Credentials credentials, 
         if (!hasOwnUser && await ChooseLoginAsync(cancellationToken) is { } login)
             (variables["ETCDCTL_USER"], variables["ETCDCTL_PASSWORD"]) = (login.User, login.Password);
 
-        return await Etcdctl.RunEmbeddedAsync(arguments, variables, credentials, RefuseOffline, cancellationToken);
+        Task<int> etcdctl =
+            Etcdctl.RunEmbeddedAsync(arguments, variables, credentials, RefuseOffline, cancellationToken);
+        await KeepPortForCleanupAsync(etcdctl, cancellationToken);
+        return await etcdctl;
     }
 
     public async Task<CallInvoker> ConnectAsync(CancellationToken cancellationToken)
@@ -83,7 +88,7 @@ internal sealed class StoreSession(ForwardedPort port, Credentials credentials, 
     public void Dispose()
     {
         _channel?.Dispose();
-        port.Dispose();
+        _port.Dispose();
     }
 
     /// <summary>Chooses among the running pods, and returns null if none runs. A pod that is not being deleted is
@@ -100,6 +105,28 @@ internal sealed class StoreSession(ForwardedPort port, Credentials credentials, 
     {
         error.WriteLine("Error: this command works on local files. Run it with etcdutl or kv-node.");
         return 1;
+    }
+
+    /// <summary>Forwards the port again if an interruption has ended kubectl too, as Ctrl-C does. An interrupted
+    /// etcdctl still needs the port, for example to release a lock or to delete the keys of a check.</summary>
+    private async Task KeepPortForCleanupAsync(Task etcdctl, CancellationToken interrupted)
+    {
+        await Task.WhenAny(etcdctl.WaitAsync(interrupted));
+        for (int restarts = 0; restarts < Kubectl.RestartsMax; restarts++)
+        {
+            if (await Task.WhenAny(etcdctl, _port.Ended) == etcdctl)
+                return;
+            _port.Dispose();
+            try
+            {
+                _port = await ForwardedPort.OpenAsync(
+                    kubectl with { Interrupted = default }, pod, ClientPort, new Uri(Endpoint).Port);
+            }
+            catch (PluginException)
+            {
+                // etcdctl reports what it cannot do without the port.
+            }
+        }
     }
 
     /// <summary>Returns null if the cluster needs no login, or if the user may read none.</summary>

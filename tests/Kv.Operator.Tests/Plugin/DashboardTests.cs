@@ -96,7 +96,7 @@ public sealed class DashboardTests : IAsyncLifetime
 
     [Theory]
     [InlineData("TERM", new[] { 0 })]
-    [InlineData("INT", new[] { 0, 130 })]
+    [InlineData("INT", new[] { 0, 130 })] // A slow machine can delay a signal so long that it skips the cleanup.
     public async Task Repeated_signals_leave_no_forward(string signal, int[] codes)
     {
         Task<(int Code, string Output, string Error)> run = _kubectl.RunPluginAsync("dashboard");

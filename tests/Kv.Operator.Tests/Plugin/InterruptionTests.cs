@@ -24,11 +24,24 @@ public sealed class InterruptionTests
         Assert.True(kubectl.Has("resumed"));
     }
 
-    [Fact]
-    public async Task A_second_Ctrl_C_ends_a_cleanup_that_hangs()
+    [Theory]
+    [InlineData("TERM")]
+    [InlineData("INT")]
+    public async Task A_cleanup_is_repeated_if_a_signal_has_ended_its_kubectl(string signal)
     {
         using ScriptedKubectl kubectl =
-            Signalling("INT", "kill -INT $PPID; exec timeout 120 tail -f /dev/null --pid=$PPID");
+            Signalling("TERM", $"[ -e tried ] || {{ touch tried; kill -{signal} $$; }}; touch resumed");
+
+        (int code, _, _) = await kubectl.RunPluginAsync(Accept);
+
+        Assert.Equal((130, true), (code, kubectl.Has("resumed")));
+    }
+
+    [Fact]
+    public async Task A_later_Ctrl_C_ends_a_cleanup_that_hangs()
+    {
+        using ScriptedKubectl kubectl =
+            Signalling("INT", "for each in $(seq 600); do kill -INT $PPID || exit; sleep 0.2; done");
 
         (int code, _, string error) = await kubectl.RunPluginAsync(Accept);
 
