@@ -8,9 +8,6 @@ namespace Kv.Ctl.Terminals;
 /// <summary>Runs the command that the user passed to <c>watch</c> or <c>lock</c>.</summary>
 internal static class ChildProcess
 {
-    private const UnixFileMode Executable =
-        UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
-
     /// <exception cref="CommandException">The command failed; the code is its exit code.</exception>
     public static async Task RunAsync(string[] command, params (string Name, string Value)[] variables)
     {
@@ -34,11 +31,8 @@ internal static class ChildProcess
         }
     }
 
-    // Process.Start would prefer a file of that name in the working directory to the one in PATH.
-    private static string Locate(string name) => name.Contains('/')
+    private static string Locate(string name) => Path.GetFileName(name) != name
         ? Path.GetFullPath(name)
-        : (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':').Where(folder => folder.StartsWith('/'))
-            .Select(folder => Path.Combine(folder, name))
-            .FirstOrDefault(path => File.Exists(path) && (File.GetUnixFileMode(path) & Executable) != 0)
+        : ProgramSearch.Find(name)
             ?? throw new CommandException(ExitCode.Error, $"exec: \"{name}\": executable file not found in $PATH");
 }

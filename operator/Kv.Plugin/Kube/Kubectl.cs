@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Kv.Ctl.Terminals;
 
 namespace Kv.Plugin.Kube;
 
@@ -50,7 +51,9 @@ internal sealed partial record Kubectl(string[] Flags, string? Namespace, Cancel
     public Process Start(params string[] arguments)
     {
         string[] space = Namespace is null ? [] : [$"--namespace={Namespace}"];
-        var start = new ProcessStartInfo("kubectl", [.. Flags, .. space, .. arguments])
+        string program = ProgramSearch.Find("kubectl") ??
+            throw new PluginException("cannot start kubectl, because it is not in your PATH");
+        var start = new ProcessStartInfo(program, [.. Flags, .. space, .. arguments])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
