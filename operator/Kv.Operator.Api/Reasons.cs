@@ -24,6 +24,7 @@ public static class Reasons
     public const string PodCrashing = nameof(PodCrashing);
     public const string PodOutOfMemory = nameof(PodOutOfMemory);
     public const string PodInitFailing = nameof(PodInitFailing);
+    public const string SidecarFailing = nameof(SidecarFailing);
     public const string QuorumAtRisk = nameof(QuorumAtRisk);
     public const string QuorumLost = nameof(QuorumLost);
     public const string Corrupt = nameof(Corrupt);

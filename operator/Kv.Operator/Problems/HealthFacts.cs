@@ -29,6 +29,8 @@ internal sealed record HealthFacts(string Name, string Namespace)
 
     public long WantedReplicas { get; init; }
 
+    public long ReadyReplicas { get; init; }
+
     public bool SpreadsOverNodes { get; init; }
 
     public bool SpreadsOverZones { get; init; }

@@ -26,11 +26,16 @@ internal static class ProblemRating
     /// <summary>Fits a problem to the cluster's present state, and puts the cluster's name into its advice.</summary>
     public static ListedProblem Adapt(ListedProblem problem, HealthFacts facts)
     {
-        bool isHarmless = problem.Reason == Reasons.Replaced && facts.IsAsleep;
+        string urgency = problem.Reason switch
+        {
+            Reasons.Replaced when facts.IsAsleep => Urgencies.Today,
+            Reasons.SidecarFailing when facts.ReadyReplicas == 0 => Urgencies.Now,
+            _ => problem.Urgency,
+        };
         string advice = AdviceForState(facts, problem.Reason) ?? problem.Advice;
         return problem with
         {
-            Urgency = isHarmless ? Urgencies.Today : problem.Urgency,
+            Urgency = urgency,
             Advice = AdviceText.Fill(advice, $"{facts.Name} -n {facts.Namespace}"),
         };
     }

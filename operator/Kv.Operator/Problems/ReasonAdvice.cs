@@ -100,6 +100,12 @@ internal sealed record ReasonAdvice(string Reason, AdviceText Meaning, AdviceTex
             $"The init container that prepares the volume fails.",
             $"Fix the cause that the message quotes. See also {Code("RestoreFailed")} and {Code("RecoveryFailed")}."),
         new(
+            Reasons.SidecarFailing,
+            $"A sidecar keeps a member's pod out of the client Service. If no pod is ready, the urgency is " +
+            $"{Code("Now")}.",
+            $"Fix the cause that the message quotes, in {Link($"{Code("spec.pod")}", "operate/pods.md")} or in " +
+            $"whatever injects the sidecar."),
+        new(
             Reasons.QuorumAtRisk,
             $"Removing or restarting a member would break the quorum.",
             $"{Link("Fix the unhealthy members", RunbookPage("KvClusterMemberDown"))} first."),

@@ -29,6 +29,7 @@ internal static class ClusterFacts
             AwaitsAuthentication =
                 cluster.Spec.IsTrue(SpecField.AuthEnabled) && !status.IsTrue(StatusField.AuthEnabled),
             WantedReplicas = cluster.Spec.Number(SpecField.Replicas) ?? 0,
+            ReadyReplicas = status.Number(StatusField.ReadyReplicas) ?? 0,
             SpreadsOverNodes = Spread(SpecField.SchedulingNodeSpread) != nameof(SpreadRule.Off),
             SpreadsOverZones = Spread(ZoneSpread) != nameof(SpreadRule.Off),
             IsAsleep = cluster.IsAsleep,

@@ -65,7 +65,8 @@ internal static class NextCommands
             Reasons.Replaced => $"kubectl kv hibernate {cluster}",
             Reasons.QuorumLost or Reasons.QuorumAtRisk or Reasons.MemberDown or Reasons.MemberReplacing =>
                 $"kubectl get pods {pods} -o wide",
-            Reasons.PodNotStarting or Reasons.PodUnschedulable => $"kubectl describe pods {pods}",
+            Reasons.PodNotStarting or Reasons.PodUnschedulable or Reasons.SidecarFailing =>
+                $"kubectl describe pods {pods}",
             Reasons.PodCrashing or Reasons.PodInitFailing or Reasons.AdoptionDelayed or
                 nameof(DerivedKinds.MemberRepaired) =>
                 $"kubectl logs {pods} --all-containers --prefix --ignore-errors --tail=20",

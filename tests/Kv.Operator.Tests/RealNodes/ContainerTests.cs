@@ -91,6 +91,24 @@ public sealed class ContainerTests : RealNodeTest
         Assert.False(isReplaced, $"{member} was replaced although only its sidecar had crashed.");
     }
 
+    [RealFact]
+    [OutsideGate("SidecarTests simulates this.")]
+    public async Task A_sidecar_with_a_wrong_image_is_reported_and_taken_back()
+    {
+        await using ScenarioCluster cluster = await CreateAsync(1);
+        await cluster.UntilReadyAsync();
+
+        await cluster.ChangeAsync("""{"pod":{"containers":[{"name":"beside","image":"localhost/mistyped:1"}]}}""");
+
+        await cluster.UntilAsync(
+            "report the sidecar", current => current.Status.Problems?.Any(
+                each => each is { Reason: "SidecarFailing", Urgency: "Now" }) == true);
+        await cluster.UntilAsync(
+            "serve with the old settings",
+            current => current.Status is { ReadyReplicas: 1, Problems: [{ Reason: "RolloutStalled" }, ..] });
+        Assert.Single(Assert.Single(cluster.Pods).Spec.Containers);
+    }
+
     private async Task<bool> SurvivesOomKillAsync(ScenarioCluster cluster, string member)
     {
         int restarts = ScenarioCluster.NodeOf(cluster.PodOf(member))!.RestartCount;

@@ -23,6 +23,9 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
     /// <summary>What keeps a pod with these settings from running.</summary>
     public Func<V1PodSpec, PodProblem> ProblemOf { get; set; } = Mistakes.ProblemOf;
 
+    /// <summary>If set, every sidecar waits for this reason.</summary>
+    public V1ContainerStateWaiting? SidecarWait { get; set; }
+
     /// <summary>If set, it places the pods.</summary>
     public SimulatedNodes? Nodes { get; set; }
 
@@ -162,7 +165,16 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
             problem = PodProblem.None;
         if (problem == PodProblem.None && !members.Starts.Start(pod, claim))
             problem = PodProblem.Crashing;
-        bool runs = problem == PodProblem.None;
+        V1ContainerStatus[] sidecars =
+        [
+            .. pod.Spec.Containers.Skip(1).Where(_ => SidecarWait is not null).Select(each => new V1ContainerStatus
+            {
+                Name = each.Name,
+                Image = each.Image,
+                State = new() { Waiting = SidecarWait },
+            }),
+        ];
+        bool runs = problem == PodProblem.None && sidecars.Length == 0;
         api.Change<V1Pod>(pod.Name(), changed =>
         {
             if (problem != PodProblem.Unschedulable)
@@ -171,7 +183,7 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
                 changed.Status.PodIP = "10.0.0.1";
             }
 
-            changed.Status.ContainerStatuses = [Container(image, problem)];
+            changed.Status.ContainerStatuses = [Container(image, problem), .. sidecars];
             if (Nodes?.IsBooting(pod.Spec.NodeName) == true)
                 changed.Status.ContainerStatuses[0].RestartCount = 0;
             changed.Status.InitContainerStatuses =

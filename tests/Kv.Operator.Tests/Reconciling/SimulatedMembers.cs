@@ -100,6 +100,9 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
     /// <summary>Responses from another process at a member's address.</summary>
     public Dictionary<string, MemberReport> Impostors { get; } = [];
 
+    /// <summary>Whether a member answers only if its whole pod is ready, as behind the proxy of a mesh.</summary>
+    public bool NeedSidecars { get; set; } = true;
+
     public ulong Leader { get; private set; }
 
     /// <summary>Whether other voters apply a membership change one tick after the member that received it.</summary>
@@ -226,7 +229,10 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
     private bool Answers(string member) => _etcds.Contains(member)
         ? IsEtcdUp(member)
         : MemberOn(member) is { } id && Lines.Exists(line => line.Id == id) && !Silent.Contains(member) &&
-            api.All<V1Pod>().Any(pod => pod.Name() == member && IsReady(pod));
+            api.All<V1Pod>().Any(pod => pod.Name() == member && Serves(pod));
+
+    private bool Serves(V1Pod pod) =>
+        NeedSidecars ? IsReady(pod) : pod.Status.ContainerStatuses is [{ Ready: true }, ..];
 
     public bool HasQuorum() => HasQuorumWithout(member: null);
 

@@ -17,6 +17,18 @@ public enum PodProblem
     NotStarting,
 }
 
+/// <summary>Whether a container beside kv-node keeps a pod from being ready.</summary>
+public enum SidecarProblem
+{
+    None,
+
+    /// <summary>A sidecar is starting, fails its probe or has exited. It may only be waiting for kv-node.</summary>
+    NotReady,
+
+    /// <summary>The kubelet cannot pull a sidecar's image, or cannot create its container.</summary>
+    CannotStart,
+}
+
 /// <summary>The observed pod of a member. <see cref="Version"/> is its resource version, used as a delete precondition
 /// so that a pod that has changed since is not deleted.</summary>
 public sealed record ObservedPod(string Member, string Uid, string Version)
@@ -128,6 +140,8 @@ public sealed record ObservedPod(string Member, string Uid, string Version)
     public bool IsNodeCordoned { get; init; }
 
     public PodProblem Problem { get; init; }
+
+    public SidecarProblem Sidecar { get; init; }
 
     /// <summary>Why the pod does not run or is not ready, as a clause for the cluster's status; empty if no cause is
     /// known.</summary>

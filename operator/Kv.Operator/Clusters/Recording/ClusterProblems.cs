@@ -11,6 +11,9 @@ namespace Kv.Operator.Clusters.Recording;
 /// so the planned step alone would hide the other problems.</summary>
 internal static class ClusterProblems
 {
+    /// <summary>How long the sidecars of a new pod may take to become ready before they are reported.</summary>
+    private static readonly TimeSpan SidecarStartMax = TimeSpan.FromMinutes(2);
+
     /// <summary>Returns all problems of the cluster. A problem that blocks the planned action comes first, because the
     /// first problem becomes the reason of the condition Degraded, and users' scripts wait for that reason.</summary>
     public static Assessment[] Of(PlanContext context, Step step)
@@ -32,7 +35,8 @@ internal static class ClusterProblems
         .Select(blocked => Assessment.Problem(blocked.BlockReason.ToString(), blocked.Why));
 
     /// <summary>Lists the members' problems for the status: members whose node is down, pods that do not run, members
-    /// that are unhealthy without such a cause, and a failed member whose replacement does not vote yet.</summary>
+    /// that are unhealthy without such a cause, failing sidecars, and a failed member whose replacement does not vote
+    /// yet.</summary>
     private static IEnumerable<Assessment> OfMembers(PlanContext context, Step step)
     {
         // A node that is down comes first, because it explains whatever else is wrong with its member. The state of a
@@ -59,12 +63,25 @@ internal static class ClusterProblems
             }
         }
 
+        foreach (MemberContext member in context.Ready.Where(each => isMeantToRun && HasFailingSidecar(context, each)))
+        {
+            yield return Assessment.Problem(
+                Reasons.SidecarFailing, $"Pod {member.Name} is not in the client Service: {member.Pod!.ProblemText}");
+        }
+
         if (context.IsReplacing)
         {
             yield return Assessment.Problem(
                 Reasons.MemberReplacing, "A member has failed. Its replacement does not vote yet.");
         }
     }
+
+    /// <summary>Whether a sidecar keeps the pod unready although kv-node runs. The state of a pod on a node that is
+    /// down is out of date.</summary>
+    private static bool HasFailingSidecar(PlanContext context, MemberContext member) =>
+        member.Pod is { Problem: PodProblem.None, Sidecar: not SidecarProblem.None, Inspection: null } pod &&
+        pod is { AwaitsStart: false, IsTerminating: false, IsFinished: false, NodeDownSince: null } &&
+        (pod.Sidecar == SidecarProblem.CannotStart || context.Now - pod.CreatedAt >= SidecarStartMax);
 
     private static bool IsOnDeadNode(MemberContext member) =>
         member is { IsHealthy: false, Pod: { Node.Length: > 0, NodeDownSince: not null } };

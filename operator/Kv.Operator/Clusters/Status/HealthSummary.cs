@@ -85,6 +85,7 @@ internal static class HealthSummary
             AuthObstacle = status.Auth?.Message ?? "",
             AwaitsAuthentication = isAuthBlocked && new ClusterLayout(cluster, new()).Spec.Auth?.Enabled == true,
             WantedReplicas = cluster.Spec.Replicas,
+            ReadyReplicas = status.ReadyReplicas ?? 0,
             SpreadsOverNodes = cluster.Spec.Scheduling?.NodeSpread != SpreadRule.Off,
             SpreadsOverZones = cluster.Spec.Scheduling?.ZoneSpread != SpreadRule.Off,
             IsAsleep = status.Hibernation?.Step == HibernationSteps.Asleep,

@@ -100,6 +100,7 @@ public static class ObservedStateReader
         return observed with
         {
             Problem = problem,
+            Sidecar = isReady ? SidecarProblem.None : PodProblems.SidecarProblemOf(pod),
             ProblemText = text,
             HasExternalProblem = !isReady && IsExternal(problem, exit, pod),
             LacksImage = PullError.IsShownBy(container?.State),

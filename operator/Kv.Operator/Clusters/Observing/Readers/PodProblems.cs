@@ -20,7 +20,7 @@ internal static class PodProblems
         if (unscheduled is not null)
             return (PodProblem.Unschedulable, $"it cannot be scheduled: {unscheduled.Message}");
         if (pod.Status.InitContainerStatuses?.FirstOrDefault(each => !each.Ready && HasFailed(each)) is { } init)
-            return (PodProblem.InitFailing, DescribeInitFailure(init));
+            return (PodProblem.InitFailing, DescribeFailure($"its init container {init.Name}", init));
 
         V1ContainerStatus? container = MemberContainerOf(pod);
         if (PullError.Of(pod, container) is { } pullError)
@@ -32,8 +32,22 @@ internal static class PodProblems
         if (PullError.Of(pod) is { } otherPullError)
             return (PodProblem.None, otherPullError);
         if (UnreadySidecarOf(pod) is { } sidecar)
-            return (PodProblem.None, $"its sidecar {sidecar.Name} is not ready");
+        {
+            string subject = $"its sidecar {sidecar.Name}";
+            string text = HasFailed(sidecar) ? DescribeFailure(subject, sidecar) : $"{subject} is not ready";
+            return (PodProblem.None, text);
+        }
+
         return (PodProblem.None, "");
+    }
+
+    public static SidecarProblem SidecarProblemOf(V1Pod pod)
+    {
+        if (UnreadySidecarOf(pod) is null)
+            return SidecarProblem.None;
+        bool cannotStart = (pod.Status.ContainerStatuses ?? []).Where(each => each.Name != MemberPod.Container)
+            .Any(each => PullError.IsShownBy(each.State) || CannotBeCreated(each));
+        return cannotStart ? SidecarProblem.CannotStart : SidecarProblem.NotReady;
     }
 
     /// <summary>Returns the status of the container that runs kv-node; null if the kubelet has not reported it yet.
@@ -82,16 +96,16 @@ internal static class PodProblems
     private static bool CannotBeCreated(V1ContainerStatus container) =>
         container.State?.Waiting?.Reason is "CreateContainerConfigError" or "CreateContainerError";
 
-    /// <summary>Whether an init container cannot be created, or has failed and not succeeded since. The container still
+    /// <summary>Whether a container cannot be created, or has failed and not succeeded since. The container still
     /// counts as failed while it is retried, so that the cluster's status does not change with each attempt.</summary>
-    private static bool HasFailed(V1ContainerStatus init) =>
-        CannotBeCreated(init) ||
-        init.State?.Waiting?.Reason == "CrashLoopBackOff" ||
-        LastExitOf(init) is { ExitCode: not 0 };
+    private static bool HasFailed(V1ContainerStatus container) =>
+        CannotBeCreated(container) ||
+        container.State?.Waiting?.Reason == "CrashLoopBackOff" ||
+        LastExitOf(container) is { ExitCode: not 0 };
 
-    private static string DescribeInitFailure(V1ContainerStatus init) => CannotBeCreated(init)
-        ? $"its init container {init.Name} cannot be created: {init.State.Waiting.Message}"
-        : DescribeExit($"its init container {init.Name}", LastExitOf(init));
+    private static string DescribeFailure(string subject, V1ContainerStatus container) => CannotBeCreated(container)
+        ? $"{subject} cannot be created: {container.State.Waiting.Message}"
+        : DescribeExit(subject, LastExitOf(container));
 
     /// <summary>Returns a clause for the status with a container's exit code and the error from its termination
     /// message.</summary>

@@ -117,6 +117,6 @@ public static class RollingUpdateRules
                 BlockReason.RolloutStalled,
                 $"{member.Name} did not become ready with the new settings{member.ProblemSuffix}. " +
                 "Fix or revert the change to the spec.")
-            : context.Wait($"{member.Name} to stay ready with the new settings");
+            : context.Wait($"{member.Name} to stay ready with the new settings{member.ProblemSuffix}");
     }
 }

@@ -186,8 +186,9 @@ public static class TemplateRules
             return false;
         if (member.IsHealthy)
         {
-            bool staysUnready =
-                pod.ReadySince is null && context.Now - pod.CreatedAt >= context.Desired.Times.RollDeadline;
+            PlanTimeouts times = context.Desired.Times;
+            TimeSpan limit = pod.Sidecar == SidecarProblem.CannotStart ? times.FailingBeforeChange : times.RollDeadline;
+            bool staysUnready = pod.ReadySince is null && context.Now - pod.CreatedAt >= limit;
             bool takesNoWrites = LoweredLimits.ExceededBy(context, member) is not null;
             return (staysUnready || takesNoWrites) && context.AllowsStopOf(member);
         }
@@ -201,6 +202,10 @@ public static class TemplateRules
     private static TimeSpan PatienceWith(PlanContext context, ObservedPod pod)
     {
         (ClusterRecord record, PlanTimeouts times) = (context.Observed.Record, context.Desired.Times);
+
+        // The member may depend on the sidecar, as it does on the proxy of a mesh.
+        if (pod is { Problem: PodProblem.None, Sidecar: SidecarProblem.CannotStart })
+            return times.FailingBeforeChange;
 
         // If a rollout has stopped the member, its old settings are known to work, so going back is a sure cure.
         // Otherwise the member gets more time during an outage, because a slow start may still finish.
