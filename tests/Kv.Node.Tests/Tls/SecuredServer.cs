@@ -25,7 +25,10 @@ internal sealed class SecuredServer : IAsyncDisposable
 
     public TestAuthority Authority { get; } = new();
 
-    public ManualTime Time { get; } = new(TimeProvider.System.GetUtcNow());
+    /// <summary>Starts at a whole second, because .NET converts a timestamp to a time through a double. With other
+    /// starts, five steps of a second can round to slightly less than five seconds.</summary>
+    public ManualTime Time { get; } =
+        new(DateTimeOffset.FromUnixTimeSeconds(TimeProvider.System.GetUtcNow().ToUnixTimeSeconds()));
 
     public RecordingLogger Log { get; } = new();
 
