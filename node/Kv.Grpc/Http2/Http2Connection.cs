@@ -54,6 +54,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
 
     // State of the I/O loop.
     private ValueTaskAwaiter<ReadResult> _reading;
+    private volatile bool _isAwaitingInput;
     private volatile bool _isInputHere;
     private volatile bool _isFlushed = true;
     private volatile bool _isLeaving;
@@ -65,6 +66,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
     private volatile bool _isOver;
     private volatile bool _isSendPostponed;
     private bool _hasStarted;
+    private bool _isDisposing;
 
     public Http2Connection(ConnectionContext connection, CallApplication application, GrpcServerOptions options)
     {
@@ -217,6 +219,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
 
     private void OnInput()
     {
+        _isAwaitingInput = false;
         _isInputHere = true;
         if (Calls.HasCallsToRun || FollowUps.IsPoolBusy)
             Wake();
@@ -269,7 +272,10 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
             if (!_isOver)
                 RunIoLoopOnce();
             if (_isOver)
+            {
                 ReleaseEndedCalls();
+                DisposeAfterLastRead();
+            }
         }
         while (!isBorrowed && Interlocked.Add(ref _turnsWanted, -seen) != 0);
         if (isBorrowed && Interlocked.Exchange(ref _turnsWanted, 0) != seen)
@@ -383,6 +389,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
         }
         else
         {
+            _isAwaitingInput = true;
             _reading.UnsafeOnCompleted(_onInput);
         }
     }
@@ -460,6 +467,17 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
         if (_session.Fault is { } fault)
             _faulted?.Invoke("HTTP/2", fault);
         _session.Dispose();
+        if (_isAwaitingInput)
+            _connection.Transport.Input.CancelPendingRead();
+    }
+
+    // A read that is still running may be decrypting on another thread. Disposal would return the read's buffer to its
+    // pool, and would call OpenSSL's shutdown without the lock that SslStream takes for reads and writes.
+    private void DisposeAfterLastRead()
+    {
+        if (_isAwaitingInput || _isDisposing)
+            return;
+        _isDisposing = true;
         _ = CloseAsync();
     }
 
