@@ -176,7 +176,8 @@ internal sealed class ArchiveJob(Invocation run, ClusterView cluster, JsonNode a
         }
         finally
         {
-            await (run.Kubectl with { Interrupted = default }).RunAsync("delete", $"job/{name}", "--wait=false");
+            await (run.Kubectl with { Interrupted = default })
+                .RunAsync("delete", $"job/{name}", "--wait=false", "--ignore-not-found");
         }
 
         if (_scratchBytes > WantedBytes)

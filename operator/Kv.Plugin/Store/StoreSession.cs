@@ -70,10 +70,17 @@ internal sealed class StoreSession(
         if (!hasOwnUser && await ChooseLoginAsync(cancellationToken) is { } login)
             (variables["ETCDCTL_USER"], variables["ETCDCTL_PASSWORD"]) = (login.User, login.Password);
 
-        Task<int> etcdctl =
-            Etcdctl.RunEmbeddedAsync(arguments, variables, credentials, RefuseOffline, cancellationToken);
-        await KeepPortForCleanupAsync(etcdctl, cancellationToken);
-        return await etcdctl;
+        using var finished = new CancellationTokenSource();
+        Task keeping = KeepPortForCleanupAsync(cancellationToken, finished.Token);
+        try
+        {
+            return await Etcdctl.RunEmbeddedAsync(arguments, variables, credentials, RefuseOffline, cancellationToken);
+        }
+        finally
+        {
+            await finished.CancelAsync();
+            await keeping.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 
     public async Task<CallInvoker> ConnectAsync(CancellationToken cancellationToken)
@@ -109,18 +116,18 @@ internal sealed class StoreSession(
 
     /// <summary>Forwards the port again if an interruption has ended kubectl too, as Ctrl-C does. An interrupted
     /// etcdctl still needs the port, for example to release a lock or to delete the keys of a check.</summary>
-    private async Task KeepPortForCleanupAsync(Task etcdctl, CancellationToken interrupted)
+    /// <param name="finished">Cancelled when etcdctl has ended, and needs no port.</param>
+    private async Task KeepPortForCleanupAsync(CancellationToken interrupted, CancellationToken finished)
     {
-        await Task.WhenAny(etcdctl.WaitAsync(interrupted));
+        await Task.WhenAny(Task.Delay(Timeout.InfiniteTimeSpan, interrupted)).WaitAsync(finished);
         for (int restarts = 0; restarts < Kubectl.RestartsMax; restarts++)
         {
-            if (await Task.WhenAny(etcdctl, _port.Ended) == etcdctl)
-                return;
+            await _port.Ended.WaitAsync(finished);
             _port.Dispose();
             try
             {
                 _port = await ForwardedPort.OpenAsync(
-                    kubectl with { Interrupted = default }, pod, ClientPort, new Uri(Endpoint).Port);
+                    kubectl with { Interrupted = finished }, pod, ClientPort, new Uri(Endpoint).Port);
             }
             catch (PluginException)
             {
