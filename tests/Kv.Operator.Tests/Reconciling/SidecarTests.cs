@@ -48,6 +48,50 @@ public sealed class SidecarTests
         await world.StepUntilAsync(() => IsTakenBack(world));
     }
 
+    [Fact]
+    public async Task A_native_sidecar_with_a_wrong_image_is_soon_taken_back()
+    {
+        using Harness world = await AddSidecarAsync(replicas: 1, isProxy: true, "ImagePullBackOff");
+        var native = JsonElement.Parse($$"""{"name":"beside","image":"{{Image}}","restartPolicy":"Always"}""");
+        world.Change(cluster => cluster.Spec.Pod = new() { InitContainers = [native] });
+
+        await world.RunAsync(minutes: 2);
+
+        Assert.True(IsTakenBack(world), world.Tell());
+    }
+
+    [Fact]
+    public async Task A_sidecar_that_restarts_in_an_old_pod_gets_time_too()
+    {
+        using Harness world = await AddSidecarAsync(replicas: 1, isProxy: false, "CrashLoopBackOff");
+        V1ContainerStateWaiting? crash = world.Kubelet.SidecarWait;
+        world.Kubelet.SidecarWait = null;
+        await world.RunAsync(minutes: 5);
+
+        world.Kubelet.SidecarWait = crash;
+        await world.RunAsync(minutes: 1);
+        Assert.Null(ProblemOf(world));
+
+        await world.RunAsync(minutes: 2);
+        Assert.NotNull(ProblemOf(world));
+    }
+
+    [Fact]
+    public async Task A_pod_that_has_started_late_gets_time_for_another_pull()
+    {
+        using Harness world = await AddSidecarAsync(replicas: 1, isProxy: false, "ErrImagePull");
+        await world.StepUntilAsync(() => ProblemOf(world) is not null);
+        string uid = world.Api.All<V1Pod>().Single(pod => pod.Name() == "demo-0").Uid();
+        world.Kubelet.Frozen.Add("demo-0");
+        world.Clock.Advance(TimeSpan.FromMinutes(1));
+        DateTime now = world.Clock.GetUtcNow().UtcDateTime;
+        world.Api.Change<V1Pod>("demo-0", pod => pod.Status.ContainerStatuses[0].State.Running.StartedAt = now);
+
+        await world.PassAsync();
+
+        Assert.Contains(world.Api.All<V1Pod>(), pod => pod.Uid() == uid && pod.DeletionTimestamp() is null);
+    }
+
     private static async Task<Harness> AddSidecarAsync(int replicas, bool isProxy, string reason)
     {
         var world = new Harness(replicas);

@@ -163,6 +163,8 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
             problem = pod.Spec.InitContainers is { Count: > 0 } ? PodProblem.InitFailing : PodProblem.Crashing;
         if (problem == PodProblem.InitFailing && pod.Spec.InitContainers is not { Count: > 0 })
             problem = PodProblem.None;
+        if (problem == PodProblem.None && pod.Spec.InitContainers?.Any(IsHeldSidecar) == true)
+            problem = PodProblem.NotStarting;
         if (problem == PodProblem.None && !members.Starts.Start(pod, claim))
             problem = PodProblem.Crashing;
         V1ContainerStatus[] sidecars =
@@ -247,11 +249,13 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
             : null,
     };
 
-    private static V1ContainerStatus Step(V1Container step, PodProblem problem) => new()
+    private bool IsHeldSidecar(V1Container step) => step.RestartPolicy == "Always" && SidecarWait is not null;
+
+    private V1ContainerStatus Step(V1Container step, PodProblem problem) => new()
     {
         Name = step.Name,
-        State = problem == PodProblem.InitFailing
-            ? Waiting("CrashLoopBackOff")
+        State = IsHeldSidecar(step) ? new V1ContainerState { Waiting = SidecarWait }
+            : problem == PodProblem.InitFailing ? Waiting("CrashLoopBackOff")
             : new V1ContainerState { Terminated = new V1ContainerStateTerminated { Reason = "Completed" } },
         LastState = problem == PodProblem.InitFailing
             ? new V1ContainerState

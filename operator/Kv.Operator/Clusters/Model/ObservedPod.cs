@@ -65,6 +65,9 @@ public sealed record ObservedPod(string Member, string Uid, string Version)
     /// <summary>When the pod became ready; null if it is not ready.</summary>
     public DateTimeOffset? ReadySince { get; init; }
 
+    /// <summary>When the pod last became ready or unready; null if the kubelet has not reported either.</summary>
+    public DateTimeOffset? ReadinessChangedAt { get; init; }
+
     /// <summary>The --initial-cluster value of a joining pod; empty if it starts from existing data.</summary>
     public string InitialCluster { get; init; } = "";
 

@@ -11,7 +11,7 @@ namespace Kv.Operator.Clusters.Recording;
 /// so the planned step alone would hide the other problems.</summary>
 internal static class ClusterProblems
 {
-    /// <summary>How long the sidecars of a new pod may take to become ready before they are reported.</summary>
+    /// <summary>How long a sidecar may keep its pod unready before it is reported.</summary>
     private static readonly TimeSpan SidecarStartMax = TimeSpan.FromMinutes(2);
 
     /// <summary>Returns all problems of the cluster. A problem that blocks the planned action comes first, because the
@@ -77,11 +77,16 @@ internal static class ClusterProblems
     }
 
     /// <summary>Whether a sidecar keeps the pod unready although kv-node runs. The state of a pod on a node that is
-    /// down is out of date.</summary>
-    private static bool HasFailingSidecar(PlanContext context, MemberContext member) =>
-        member.Pod is { Problem: PodProblem.None, Sidecar: not SidecarProblem.None, Inspection: null } pod &&
-        pod is { AwaitsStart: false, IsTerminating: false, IsFinished: false, NodeDownSince: null } &&
-        (pod.Sidecar == SidecarProblem.CannotStart || context.Now - pod.CreatedAt >= SidecarStartMax);
+    /// down is out of date, and the sidecar of an unhealthy member may only be waiting for that member.</summary>
+    private static bool HasFailingSidecar(PlanContext context, MemberContext member)
+    {
+        if (member.Pod is not { Problem: PodProblem.None, Inspection: null, AwaitsStart: false } pod)
+            return false;
+        bool staysUnready = pod.Sidecar == SidecarProblem.NotReady && member.IsHealthy &&
+            context.Now - (pod.ReadinessChangedAt ?? pod.CreatedAt) >= SidecarStartMax;
+        return pod is { IsTerminating: false, IsFinished: false, NodeDownSince: null } &&
+            (pod.Sidecar == SidecarProblem.CannotStart || staysUnready);
+    }
 
     private static bool IsOnDeadNode(MemberContext member) =>
         member is { IsHealthy: false, Pod: { Node.Length: > 0, NodeDownSince: not null } };

@@ -80,6 +80,7 @@ public static class ObservedStateReader
             AwaitsStart = awaitsStart,
             StartedAt = FirstStartOf(container),
             ReadySince = readySince,
+            ReadinessChangedAt = ReadinessOf(pod)?.LastTransitionTime is { } changedAt ? TimeOf(changedAt) : null,
             Crashes = container?.RestartCount ?? 0,
             IsTerminating = pod.DeletionTimestamp() is not null,
             IsFinished = pod.Status.Phase is "Failed" or "Succeeded",
@@ -128,9 +129,12 @@ public static class ObservedStateReader
     /// <summary>Returns the time since which a pod has been ready; null if it is not ready.</summary>
     private static DateTimeOffset? ReadySince(V1Pod pod)
     {
-        V1PodCondition? ready = pod.Status.Conditions?.FirstOrDefault(condition => condition.Type == "Ready");
+        V1PodCondition? ready = ReadinessOf(pod);
         return ready?.Status == "True" ? TimeOf(ready.LastTransitionTime ?? pod.CreationTimestamp()) : null;
     }
+
+    private static V1PodCondition? ReadinessOf(V1Pod pod) =>
+        pod.Status.Conditions?.FirstOrDefault(condition => condition.Type == "Ready");
 
     private static V1ResourceRequirements ResourcesOf(V1Pod pod) =>
         pod.Spec.Containers?.FirstOrDefault(container => container.Name == MemberPod.Container)?.Resources

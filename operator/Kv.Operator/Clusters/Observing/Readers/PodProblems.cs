@@ -46,6 +46,7 @@ internal static class PodProblems
         if (UnreadySidecarOf(pod) is null)
             return SidecarProblem.None;
         bool cannotStart = (pod.Status.ContainerStatuses ?? []).Where(each => each.Name != MemberPod.Container)
+            .Concat((pod.Status.InitContainerStatuses ?? []).Where(each => IsNativeSidecar(pod, each)))
             .Any(each => PullError.IsShownBy(each.State) || CannotBeCreated(each));
         return cannotStart ? SidecarProblem.CannotStart : SidecarProblem.NotReady;
     }

@@ -186,11 +186,13 @@ public static class TemplateRules
             return false;
         if (member.IsHealthy)
         {
+            // The kubelet turns to a sidecar only after it has started kv-node, and must have time for a second try.
             PlanTimeouts times = context.Desired.Times;
-            TimeSpan limit = pod.Sidecar == SidecarProblem.CannotStart ? times.FailingBeforeChange : times.RollDeadline;
-            bool staysUnready = pod.ReadySince is null && context.Now - pod.CreatedAt >= limit;
+            bool lacksSidecar = pod.Sidecar == SidecarProblem.CannotStart &&
+                context.Now - (pod.StartedAt ?? pod.CreatedAt) >= times.FailingBeforeChange;
+            bool staysUnready = pod.ReadySince is null && context.Now - pod.CreatedAt >= times.RollDeadline;
             bool takesNoWrites = LoweredLimits.ExceededBy(context, member) is not null;
-            return (staysUnready || takesNoWrites) && context.AllowsStopOf(member);
+            return (lacksSidecar || staysUnready || takesNoWrites) && context.AllowsStopOf(member);
         }
 
         // A member that is making progress has not failed, however long it takes. With the old settings, its long start
@@ -204,7 +206,7 @@ public static class TemplateRules
         (ClusterRecord record, PlanTimeouts times) = (context.Observed.Record, context.Desired.Times);
 
         // The member may depend on the sidecar, as it does on the proxy of a mesh.
-        if (pod is { Problem: PodProblem.None, Sidecar: SidecarProblem.CannotStart })
+        if (pod is { Problem: PodProblem.None or PodProblem.NotStarting, Sidecar: SidecarProblem.CannotStart })
             return times.FailingBeforeChange;
 
         // If a rollout has stopped the member, its old settings are known to work, so going back is a sure cure.
