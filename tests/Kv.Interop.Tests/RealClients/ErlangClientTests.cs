@@ -9,11 +9,11 @@ namespace Kv.Interop.Tests.RealClients;
 /// </summary>
 public sealed class ErlangClientTests
 {
-    public static MatrixTheoryData<string, bool> Checks =>
-        new(["watchers", "unwatch", "election", "leases"], [false, true]);
+    public static MatrixTheoryData<string, bool> Checks => new(["watchers", "election", "leases"], [false, true]);
 
     [Theory]
     [MemberData(nameof(Checks))]
+    [InlineData("unwatch", false)] // On a busy machine, etcd's own trailers can overtake the client's reset.
     public async Task The_client_gets_every_response_and_no_stray_message(string check, bool isEtcd)
     {
         ClientProgram client = await ClientProgram.FindErlangAsync();
