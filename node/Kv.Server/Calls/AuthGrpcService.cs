@@ -20,12 +20,15 @@ internal sealed class AuthGrpcService(
     Authorizer authorizer,
     ResponseHeaders headers,
     UserLogins logins,
-    TimeProvider time) : Auth.AuthBase
+    TimeProvider time,
+    Random random) : Auth.AuthBase
 {
     private const int GrantAttemptsMax = 10;
 
     // The length of a bcrypt hash in Base64.
     private const int LoggedHashLength = 80;
+
+    private static readonly TimeSpan TimerResolution = TimeSpan.FromMilliseconds(10);
 
     // A change of permissions is planned from the role as it is, so no other change may come in between.
     private readonly OneAtATime _changingPermissions = new();
@@ -206,16 +209,22 @@ internal sealed class AuthGrpcService(
         using AuthRoom.Reservation reserved = room.Reserve(GrowthOf(role, request.Perm));
         for (int attempt = 0; attempt < GrantAttemptsMax; attempt++)
         {
+            long start = time.GetTimestamp();
             await LogStepsAsync(PermissionPlan.ForGrant(role, request), caller);
 
             // The steps of a grant through another member can come between these, and leave both types. The grant
-            // that ends last always sees that.
-            if (!auth.TryGetRole(request.Name, out role) || !RolePermissions.HasSeveralTypes(role, request.Perm))
+            // that ends last always sees that. If both see it and repeat their steps at once, they stay in lockstep.
+            if (HasSeveralTypes())
+                await Task.Delay(PauseAfterCollision(attempt, time.GetElapsedTime(start)), time);
+            if (!HasSeveralTypes())
                 return new AuthRoleGrantPermissionResponse { Header = headers.Now() };
         }
 
         throw new RpcException(new Status(
             StatusCode.Aborted, "etcdserver: other grants keep changing this permission; repeat the grant"));
+
+        bool HasSeveralTypes() =>
+            auth.TryGetRole(request.Name, out role) && RolePermissions.HasSeveralTypes(role, request.Perm);
     }
 
     public override async Task<AuthRoleRevokePermissionResponse> RoleRevokePermission(
@@ -265,6 +274,10 @@ internal sealed class AuthGrpcService(
         if (AuthStore.IsTooLong(name))
             throw GrpcErrors.ToException(KvError.RequestTooLarge);
     }
+
+    /// <summary>A random pause that is long enough to part two grants whose steps take this time.</summary>
+    private TimeSpan PauseAfterCollision(int attempt, TimeSpan steps) =>
+        (steps + TimerResolution) * (attempt + 1) * random.NextDouble();
 
     private static long GrowthOf(Role? role, Permission? granted)
     {

@@ -198,7 +198,8 @@ internal sealed class NodeServices : IDisposable
         server.Add(Kvoperator.MemberState.BindService(
             new MemberStateGrpcService(describer, Leadership.View.Rank, ClientConnections, _authorizer)));
         server.Add(Auth.BindService(new AuthGrpcService(
-            Proposals, Reads, store.Auth, CreateAuthRoom(), _authorizer, _headers, _logins, TimeProvider.System)));
+            Proposals, Reads, store.Auth, CreateAuthRoom(), _authorizer, _headers, _logins, TimeProvider.System,
+            new Random())));
         server.Add(V3lockpb.Lock.BindService(new LockGrpcService(server.Local, _authorizer)));
         server.Add(V3electionpb.Election.BindService(new ElectionGrpcService(server.Local, _authorizer)));
         server.Add(Kvoperator.LogFeed.BindService(Feed));

@@ -7,7 +7,8 @@ namespace Kv.Interop.Tests.Users;
 /// <summary>A grant can take several log entries, which those of another member's grant can come between.</summary>
 public sealed class ConcurrentGrantTests
 {
-    private const int Rounds = 40;
+    // Grants that repeat their steps without a pause stay in lockstep in only a few rounds of a hundred.
+    private const int Rounds = 200;
 
     [Fact]
     public async Task Grants_of_two_types_through_two_members_leave_one_of_them()

@@ -105,7 +105,8 @@ internal sealed class CallServer : IAsyncDisposable
         leases.AddTo(_server);
         AuthRoom = new AuthRoom(store.Auth) { Memory = budget };
         _server.Add(Auth.BindService(new AuthGrpcService(
-            log, Reads, store.Auth, AuthRoom, authorizer, headers, new UserLogins(_tokens, _passwords), Time)));
+            log, Reads, store.Auth, AuthRoom, authorizer, headers, new UserLogins(_tokens, _passwords), Time,
+            new Random(1))));
         _quota = new QuotaMonitor(
             store, quotaBytes, new ApplyObserver(_metrics, store, Eventually.Deadline, diagnostics.Log));
         _watching = _quota.RunAsync(quota, _stop.Token);
