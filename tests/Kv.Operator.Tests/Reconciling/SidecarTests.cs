@@ -76,6 +76,25 @@ public sealed class SidecarTests
         Assert.NotNull(ProblemOf(world));
     }
 
+    [Theory]
+    [InlineData(4, 1, true)]
+    [InlineData(3, 1, false)]
+    [InlineData(9, 3600, false)]
+    public async Task A_sidecar_in_a_loop_is_reported_although_its_pod_was_just_ready(
+        int restarts, int secondsOfLastRun, bool isLoop)
+    {
+        using Harness world = await AddSidecarAsync(replicas: 1, isProxy: false, "CrashLoopBackOff");
+        V1ContainerStateWaiting? crash = world.Kubelet.SidecarWait;
+        world.Kubelet.SidecarWait = null;
+        await world.RunAsync(minutes: 5);
+        world.Kubelet.SidecarRestarts = (restarts, TimeSpan.FromSeconds(secondsOfLastRun));
+
+        world.Kubelet.SidecarWait = crash;
+        await world.RunAsync(minutes: 1);
+
+        Assert.Equal(isLoop ? "Now" : null, ProblemOf(world)?.Urgency);
+    }
+
     [Fact]
     public async Task A_pod_that_has_started_late_gets_time_for_another_pull()
     {

@@ -26,6 +26,9 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
     /// <summary>If set, every sidecar waits for this reason.</summary>
     public V1ContainerStateWaiting? SidecarWait { get; set; }
 
+    /// <summary>How often a waiting sidecar has been restarted, and how long it ran the last time.</summary>
+    public (int Count, TimeSpan LastRun) SidecarRestarts { get; set; }
+
     /// <summary>If set, it places the pods.</summary>
     public SimulatedNodes? Nodes { get; set; }
 
@@ -174,6 +177,8 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
                 Name = each.Name,
                 Image = each.Image,
                 State = new() { Waiting = SidecarWait },
+                RestartCount = SidecarRestarts.Count,
+                LastState = SidecarRestarts.Count == 0 ? null : ExitAfter(SidecarRestarts.LastRun),
             }),
         ];
         bool runs = problem == PodProblem.None && sidecars.Length == 0;
@@ -247,6 +252,11 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
         LastState = problem == PodProblem.OutOfMemory
             ? new V1ContainerState { Terminated = new V1ContainerStateTerminated { Reason = "OOMKilled" } }
             : null,
+    };
+
+    private static V1ContainerState ExitAfter(TimeSpan run) => new()
+    {
+        Terminated = new() { ExitCode = 1, StartedAt = DateTime.UnixEpoch, FinishedAt = DateTime.UnixEpoch + run },
     };
 
     private bool IsHeldSidecar(V1Container step) => step.RestartPolicy == "Always" && SidecarWait is not null;

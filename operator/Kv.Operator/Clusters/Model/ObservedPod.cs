@@ -25,6 +25,10 @@ public enum SidecarProblem
     /// <summary>A sidecar is starting, fails its probe or has exited. It may only be waiting for kv-node.</summary>
     NotReady,
 
+    /// <summary>A sidecar has exited many times. Without a probe, it makes the pod ready for a moment at each start.
+    /// </summary>
+    KeepsExiting,
+
     /// <summary>The kubelet cannot pull a sidecar's image, or cannot create its container.</summary>
     CannotStart,
 }

@@ -82,10 +82,14 @@ internal static class ClusterProblems
     {
         if (member.Pod is not { Problem: PodProblem.None, Inspection: null, AwaitsStart: false } pod)
             return false;
-        bool staysUnready = pod.Sidecar == SidecarProblem.NotReady && member.IsHealthy &&
-            context.Now - (pod.ReadinessChangedAt ?? pod.CreatedAt) >= SidecarStartMax;
-        return pod is { IsTerminating: false, IsFinished: false, NodeDownSince: null } &&
-            (pod.Sidecar == SidecarProblem.CannotStart || staysUnready);
+        return pod is { IsTerminating: false, IsFinished: false, NodeDownSince: null } && pod.Sidecar switch
+        {
+            SidecarProblem.CannotStart => true,
+            SidecarProblem.KeepsExiting => member.IsHealthy,
+            SidecarProblem.NotReady =>
+                member.IsHealthy && context.Now - (pod.ReadinessChangedAt ?? pod.CreatedAt) >= SidecarStartMax,
+            _ => false,
+        };
     }
 
     private static bool IsOnDeadNode(MemberContext member) =>

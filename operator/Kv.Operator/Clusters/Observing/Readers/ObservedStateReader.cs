@@ -96,14 +96,15 @@ public static class ObservedStateReader
         ExitReason exit = MemberExit.ReasonOf(PodProblems.LastExitOf(container));
         bool isRunning = container?.State?.Running is not null;
         bool isReady = observed.ReadySince is not null;
+        SidecarProblem sidecar = isReady ? SidecarProblem.None : PodProblems.SidecarProblemOf(pod);
         bool hasExitedForBadData = exit is ExitReason.DatabaseDamaged or ExitReason.DataMissing;
         bool hasExitedForDamage = exit is ExitReason.DatabaseDamaged or ExitReason.LogDamaged or ExitReason.EntriesLost;
         return observed with
         {
             Problem = problem,
-            Sidecar = isReady ? SidecarProblem.None : PodProblems.SidecarProblemOf(pod),
+            Sidecar = sidecar,
             ProblemText = text,
-            HasExternalProblem = !isReady && IsExternal(problem, exit, pod),
+            HasExternalProblem = !isReady && IsExternal(problem, exit, sidecar),
             LacksImage = PullError.IsShownBy(container?.State),
             ReportsBadData = hasExitedForBadData,
             HasDamagedFiles = hasExitedForDamage && !isRunning,
@@ -114,11 +115,11 @@ public static class ObservedStateReader
 
     /// <summary>Whether a pod's problem has its cause outside kv-node and its data, for example in an image, a sidecar
     /// or a full disk.</summary>
-    private static bool IsExternal(PodProblem problem, ExitReason exit, V1Pod pod)
+    private static bool IsExternal(PodProblem problem, ExitReason exit, SidecarProblem sidecar)
     {
         bool cannotStart = problem is PodProblem.InitFailing or PodProblem.ImageMissing;
         bool blamesEnvironment = exit is ExitReason.Environment or ExitReason.DiskFull;
-        return cannotStart || blamesEnvironment || PodProblems.UnreadySidecarOf(pod) is not null;
+        return cannotStart || blamesEnvironment || sidecar != SidecarProblem.None;
     }
 
     /// <summary>Returns when a running container started; null if the container is not running or has been restarted.

@@ -9,6 +9,12 @@ namespace Kv.Operator.Clusters.Observing.Readers;
 /// <summary>Finds in a pod's status what keeps a member from running.</summary>
 internal static class PodProblems
 {
+    /// <summary>The kubelet's back-off takes more than a minute to reach this number of restarts.</summary>
+    private const int RestartsOfLoop = 4;
+
+    /// <summary>The kubelet resets its back-off for a container that has run for this time.</summary>
+    private static readonly TimeSpan SteadyRun = TimeSpan.FromMinutes(10);
+
     /// <summary>Finds in a member pod's status the first thing that keeps the member from running: the scheduling, an
     /// init container, the image, or the member's own container.</summary>
     /// <returns>The kind of the problem, and a clause that describes it for the status. The text can also describe a
@@ -31,7 +37,7 @@ internal static class PodProblems
         // kv-node's container has no problem, but another container may still keep the pod from becoming ready.
         if (PullError.Of(pod) is { } otherPullError)
             return (PodProblem.None, otherPullError);
-        if (UnreadySidecarOf(pod) is { } sidecar)
+        if (UnreadySidecarsOf(pod).FirstOrDefault() is { } sidecar)
         {
             string subject = $"its sidecar {sidecar.Name}";
             string text = HasFailed(sidecar) ? DescribeFailure(subject, sidecar) : $"{subject} is not ready";
@@ -43,12 +49,12 @@ internal static class PodProblems
 
     public static SidecarProblem SidecarProblemOf(V1Pod pod)
     {
-        if (UnreadySidecarOf(pod) is null)
-            return SidecarProblem.None;
-        bool cannotStart = (pod.Status.ContainerStatuses ?? []).Where(each => each.Name != MemberPod.Container)
-            .Concat((pod.Status.InitContainerStatuses ?? []).Where(each => IsNativeSidecar(pod, each)))
-            .Any(each => PullError.IsShownBy(each.State) || CannotBeCreated(each));
-        return cannotStart ? SidecarProblem.CannotStart : SidecarProblem.NotReady;
+        V1ContainerStatus[] unready = [.. UnreadySidecarsOf(pod)];
+        if (unready.Any(each => PullError.IsShownBy(each.State) || CannotBeCreated(each)))
+            return SidecarProblem.CannotStart;
+        if (unready.Any(KeepsExiting))
+            return SidecarProblem.KeepsExiting;
+        return unready.Length > 0 ? SidecarProblem.NotReady : SidecarProblem.None;
     }
 
     /// <summary>Returns the status of the container that runs kv-node; null if the kubelet has not reported it yet.
@@ -65,12 +71,19 @@ internal static class PodProblems
     public static bool IsNativeSidecar(V1Pod pod, V1ContainerStatus init) =>
         pod.Spec.InitContainers?.Any(each => each.Name == init.Name && each.RestartPolicy == "Always") == true;
 
-    public static V1ContainerStatus? UnreadySidecarOf(V1Pod pod) =>
-        pod.Status.ContainerStatuses?.FirstOrDefault(each => each is { Name: not MemberPod.Container, Ready: false })
-        ?? pod.Status.InitContainerStatuses?.FirstOrDefault(each => !each.Ready && IsNativeSidecar(pod, each));
-
     public static V1ContainerStateTerminated? LastExitOf(V1ContainerStatus? container) =>
         container?.State?.Terminated ?? container?.LastState?.Terminated;
+
+    private static IEnumerable<V1ContainerStatus> UnreadySidecarsOf(V1Pod pod) =>
+        (pod.Status.ContainerStatuses ?? []).Where(each => each.Name != MemberPod.Container)
+            .Concat((pod.Status.InitContainerStatuses ?? []).Where(each => IsNativeSidecar(pod, each)))
+            .Where(each => !each.Ready);
+
+    /// <summary>Whether a container is in a loop of restarts. The count alone cannot tell, because it covers the pod's
+    /// whole life.</summary>
+    private static bool KeepsExiting(V1ContainerStatus container) =>
+        container.RestartCount >= RestartsOfLoop &&
+        LastExitOf(container) is { } exit && exit.FinishedAt - exit.StartedAt < SteadyRun;
 
     /// <summary>Returns the problem of the member's own container, with a clause for the status: the container cannot
     /// be created, has run out of memory, or has crashed. Returns null if none of these applies.</summary>
